@@ -114,7 +114,7 @@ enum verb_find {
 	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
 };
 
-/* What a verb does with a PM2 ecosystem file in place of its apps. */
+/* How a command treats a PM2 ecosystem file that is given instead of an app name. */
 enum verb_file {
 	FILE_REFUSED,
 	FILE_RUNS, /* in one foreground master; also a supervisord.conf */

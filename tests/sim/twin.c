@@ -137,7 +137,7 @@ is_due(struct sim *s)
 	return (t->rng >> 33) % ++t->steps == 0;
 }
 
-/* Its release is gone, so a restored core has nothing to verify, and fails it one event earlier. */
+/* If a rollback's target is gone, a restored core has nothing to verify, and fails it one event earlier. */
 static bool
 has_doomed_rollback(const struct core *c)
 {

@@ -98,7 +98,7 @@ END
 	start_master
 	retry_until 20 grep -q "at add" "$T/web.log"
 	finds_errors
-	# These lines push the others out of the master's memory.
+	# Log enough to evict the errors from the master's memory.
 	echo "seq -f %0100g 3000" > "$T/app.sh"
 	ctl restart web
 	retry_until 20 grep -q "03000$" "$T/web.log"

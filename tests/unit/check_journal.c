@@ -238,7 +238,7 @@ report_wait(uint64_t second, pid_t sender, const char *text)
 	requestlog_set_waiting(journal_open_requests(j, "web"), &note);
 }
 
-/* It asks a copy of the log, as the next master would have it. */
+/* Queries a saved and reloaded copy of the log, as the next master would. */
 static void
 expect_slowest(uint64_t second, const char *text, json_int_t waited_s, bool is_waiting)
 {

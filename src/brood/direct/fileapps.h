@@ -1,6 +1,6 @@
 /*
  * fileapps: the apps of a PM2 or supervisord file that a command line selects, with their names in brood
- * and their configuration text. Nothing here changes what runs.
+ * and their configuration text. This module never starts or stops an app.
  */
 #ifndef BROOD_DIRECT_FILEAPPS_H
 #define BROOD_DIRECT_FILEAPPS_H

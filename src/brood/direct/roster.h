@@ -1,6 +1,6 @@
 /*
- * roster: the apps that exist, and what brood remembers of those that came from a PM2 or supervisord file.
- * That is a JSON object in the memo of the instance's text (lib/conf/conftext.h):
+ * roster: the apps that exist, and metadata about those that came from a PM2 or supervisord file.
+ * The metadata is a JSON object in the memo of the instance's text (lib/conf/conftext.h):
  *
  *	spellings	app -> its name as the file spells it
  *	groups		app -> its supervisord group

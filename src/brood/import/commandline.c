@@ -342,7 +342,7 @@ follow_wrappers(struct import *im, const struct about *at, const char *directory
 	struct about mine = *at;
 
 	mine.key = "command";
-	/* Nobody would add the build or migration in a "prestart" script by hand, so npm has to run it. */
+	/* There is no brood.conf to add a "prestart" build or migration to, so let npm run it. */
 	if (im->is_direct && t.before.len + t.beside.len > 0)
 		t.lost = true;
 	if (trail_failed(&t))

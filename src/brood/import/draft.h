@@ -19,10 +19,10 @@
 
 struct draft_app;
 
-/* What a note means for a file that runs directly. */
+/* The severity of a note when the file is run directly. */
 enum note_weight {
-	NOTE_PLAIN, /* worth saying once */
-	NOTE_WARNING, /* worth saying every time */
+	NOTE_PLAIN, /* printed once per version of the file */
+	NOTE_WARNING, /* printed every time */
 	NOTE_ERROR, /* the app cannot start */
 };
 

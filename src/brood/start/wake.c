@@ -36,7 +36,7 @@ is_down(const json_t *status, const char *name)
 	return strcmp(text_of(app, "down"), "retrying") == 0;
 }
 
-/* It may have come up while an earlier app was being started, and a migration must not run again then. */
+/* An app can recover while earlier ones are being started. Starting it anyway would rerun its migration. */
 static bool
 has_recovered(struct instance *in, const char *app)
 {

@@ -26,7 +26,7 @@ reason_drop_output(char *text)
 void
 reason_convert_old(char *text)
 {
-	/* These belong to released snapshot formats, so they do not follow today's messages. */
+	/* These strings are part of released snapshot formats. Do not update them when messages change. */
 	static const char *const endings[] = {
 	    "exit ", "signal ", "stopped after ", "timed out after ", "killed by "};
 

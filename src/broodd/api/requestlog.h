@@ -26,7 +26,7 @@ struct request_note {
 	uint64_t waited_ms; /* by at_us */
 };
 
-/* It starts as all zero. */
+/* A zero-initialized log is empty. */
 struct requestlog {
 	struct request_note failed; /* the last one */
 	struct request_note waited[REQUESTLOG_MINUTES + 1]; /* the longest to end in each minute */

@@ -1,6 +1,7 @@
 /*
  * responses: a sliding window over one generation's HTTP responses, for the status. It needs no timer,
- * because each bucket knows its own age. Nothing is decided from it; core/errorrate.h judges canaries.
+ * because each bucket knows its own age. The window is only for display; canaries are judged by
+ * core/deploy/errorrate.h.
  */
 #ifndef BROOD_API_RESPONSES_H
 #define BROOD_API_RESPONSES_H
@@ -12,7 +13,7 @@
 #define RESPONSE_BUCKETS   6
 #define RESPONSE_BUCKET_US UINT64_C(60000000)
 
-/* All zero is an empty window. Times are monotonic. */
+/* A zero-initialized window is empty. Times are monotonic. */
 struct response_window {
 	struct response_bucket {
 		uint64_t minute;

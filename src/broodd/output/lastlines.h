@@ -15,7 +15,7 @@ struct str;
 
 /* The last words: from standard error, or from standard output if there are none. */
 void lastlines_add_words(struct str *out, const struct line_ring *ring, pid_t pid, size_t n);
-/* What standard output said after the last words. */
+/* The lines written to standard output after the last words. */
 void lastlines_add_output(struct str *out, const struct line_ring *ring, pid_t pid, size_t n);
 
 #endif

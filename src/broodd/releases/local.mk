@@ -1,4 +1,4 @@
-# Which release an app runs, the saved instance, and the history.
+# Release selection, the saved instance, and the history.
 src_broodd_libmaster_a_SOURCES += \
 	src/broodd/releases/commitid.c \
 	src/broodd/releases/commitid.h \

@@ -96,7 +96,7 @@ add_failure(struct finding *f, const json_t *app)
 
 	f->slot = find_worst_slot(app, score_failure, NULL);
 	reason = text_of(f->slot, "reason");
-	/* That delay was counted from the start of the back-off, so it is no longer true. */
+	/* Omit the delay, which is stale: it was computed when the back-off began. */
 	if (strncmp(reason, delay, strlen(delay)) == 0 && (colon = strstr(reason, ": ")))
 		reason = colon + strlen(": ");
 	if (*reason)

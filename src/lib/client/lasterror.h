@@ -1,5 +1,5 @@
 /*
- * lasterror: picks the line that names the error from a program's output. That is rarely the last line:
+ * lasterror: picks the line that names the error from a program's output. The error is rarely last:
  * frames, a runtime's version and a wrapper's complaints follow it.
  */
 #ifndef BROOD_CLIENT_LASTERROR_H

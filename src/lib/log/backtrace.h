@@ -17,7 +17,7 @@ enum backtrace_line {
 	BACKTRACE_DETAIL, /* another line that continues the one above it, such as an indented one */
 };
 
-/* The state of one stream. It starts as all zero. */
+/* The state of one stream. Initialize it to zero. */
 struct backtrace {
 	enum backtrace_line last;
 	bool in_goroutine;

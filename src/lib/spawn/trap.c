@@ -89,7 +89,6 @@ seccomp(unsigned operation, unsigned long flags, void *args)
 	return r < 0 ? -errno : (int)r;
 }
 
-/* Returns true if this process has the capability, as /proc says. */
 int
 trap_install(unsigned with)
 {

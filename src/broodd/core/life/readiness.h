@@ -52,7 +52,7 @@ void ready_on_listens(struct worker *w, const char *address, bool no_offer);
 void ready_on_deadline(struct worker *w);
 /* EVENT_SAMPLED: decides what the deadline means, given how the worker has spent its time. */
 void ready_on_sampled(struct worker *w, const struct event *ev);
-/* Returns true if the worker starts, and counts as ready when that deadline passes and it is still alive. */
+/* Returns true if the worker is starting, and will count as ready if it is still alive at its deadline. */
 bool worker_is_ready_by_age(const struct worker *w);
 
 #endif

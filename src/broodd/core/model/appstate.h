@@ -27,7 +27,7 @@ struct worker;
 enum steer_mode {
 	STEER_NONE, /* nothing was steered yet */
 	STEER_SERVE, /* to the seats of the table */
-	STEER_HOLD, /* held off: clients shall try again (the parked member) */
+	STEER_HOLD, /* held off: clients have to retry (the parked member) */
 };
 
 struct steer_seat {
@@ -52,9 +52,9 @@ enum app_kind {
 	KIND_MAX,
 };
 
-/* When an app with one of the keys `schedule` and `restart_at` has its next time. */
+/* The next time that `schedule` or `restart_at` is due. */
 struct alarm {
-	struct cron cron; /* by which due_s was found */
+	struct cron cron; /* the schedule that due_s was computed from */
 	int64_t due_s; /* in seconds since 1970; 0 = not known yet */
 	bool run_waits; /* a run is due, and begins when the last one is over */
 	uint64_t restart_us; /* `restart_at`: older workers are replaced; 0 = none */
@@ -66,7 +66,7 @@ struct release_command {
 	struct generation *of; /* for which it runs; NULL = none does */
 	bool given_up; /* it was told to end */
 	uint64_t since_us;
-	unsigned failed; /* the generation whose command failed, until that is told; 0 = none */
+	unsigned failed; /* the generation whose command failed, until it is reported; 0 = none */
 	char failure[ACTION_TEXT_MAX];
 	struct timer timer; /* the next attempt, if the generation retries */
 	unsigned attempts; /* that have failed in a row */
@@ -75,10 +75,10 @@ struct release_command {
 
 /* The load of an app whose number of workers follows the load (scaling.c). */
 struct scaling {
-	struct timer timer; /* the next look */
-	uint64_t since_us; /* the last one */
-	unsigned looks,
-	    full; /* at the queues since then; those that found connections at each worker */
+	struct timer timer; /* the end of the current period */
+	uint64_t since_us; /* its start */
+	/* Samples of the accept queues since then, and those in which every worker had connections waiting. */
+	unsigned looks, full;
 	unsigned busy, calm; /* periods in a row */
 	unsigned workers; /* in these periods; 0 = there was none */
 };
@@ -99,7 +99,7 @@ struct outage {
 	struct timer timer; /* due_us, while no worker is ready */
 };
 
-/* What an app that is down was retrying when a command came (retry.c). */
+/* The retries that a command interrupted while the app was down (retry.c). */
 struct retry {
 	struct generation *generation; /* NULL = no command has interrupted any retries */
 	bool had_started; /* its slots were restarting, so it no longer waits for other apps */
@@ -109,7 +109,7 @@ struct retry {
 
 enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
 
-/* FORWARD: the new workers have to serve for a while before the rollout goes on, or is over. */
+/* FORWARD: the new workers have to serve for a while before the rollout continues or finishes. */
 enum hold {
 	HOLD_NONE,
 	HOLD_PROOF, /* for proof_ms (proof.c) */
@@ -120,7 +120,7 @@ enum hold {
 /* FORWARD: which new workers are serving and have proved themselves right now. */
 enum proved { PROVED_NONE, PROVED_FIRST, PROVED_ALL };
 
-/* These values are saved in snapshots. */
+/* Snapshots store these values, so do not renumber them. */
 enum headroom_state {
 	HEADROOM_UNKNOWN = 0,
 	HEADROOM_WEIGHING = 1, /* ACTION_WEIGH is out and not answered */
@@ -193,7 +193,7 @@ struct app {
 	unsigned target_len; /* slots wanted */
 	unsigned asked_len; /* the most slots that operations asked for since the last SLOT_GONE */
 	bool scaled; /* by an operator: kept over reloads that do not change `workers` */
-	struct slot **spares; /* places for spares; those not wanted rest */
+	struct slot **spares; /* places for spares; unneeded ones are resting */
 	unsigned spares_len;
 
 	/* Operations and rollouts (opqueue.c, rollout.c, schedule.c, releasecommand.c, scaling.c) */
@@ -219,18 +219,18 @@ struct app {
 	struct boot_budget boot; /* deaths before the app was ever ready */
 	struct worker *leader;
 
-	/* Sockets (steering.c, stall.c, pair.c) */
+	/* Sockets (steeringset.c, stall.c, pair.c) */
 	struct steer_table steer; /* as it was last given out */
 	bool steer_stale; /* something changed that it depends on */
 	uint64_t accepted_us; /* when a queue was last seen to get shorter; 0 = never */
 	bool held_off; /* until a worker is ready again */
-	bool shares; /* some worker has, or had, the socket of a neighbour (pair.c) */
-	/* All workers looked stalled at once: a queue may stand still for so long, if that is longer than stall_after. The
-	 * limit is halved when it is due. */
+	bool shares; /* some worker has, or had, the socket of a neighbor (pair.c) */
+	/* How long a queue may make no progress, if longer than stall_after. The limit is raised when all workers
+	 * appear stalled at once, and halved at still_limit_due_us. */
 	uint64_t still_limit_us;
 	uint64_t still_limit_due_us;
 
-	/* Counters, and what the log has told */
+	/* Counters and log rate limits */
 	unsigned alive; /* workers with a process, all generations */
 	uint64_t starts, deaths; /* counters since the master's start */
 	/* Deaths of workers that were not told to end, and had not done their work. */
@@ -239,7 +239,7 @@ struct app {
 	uint64_t short_told_us; /* last line of the log about a shortage; 0 = none */
 };
 
-/* Reserves memory for `slots` slots and their timers. Returns 0 or -ENOMEM. */
+/* Reserves memory for `slots` slots. Returns 0 or -ENOMEM. */
 int app_reserve(struct app *a, unsigned slots);
 /* Reserves places for n spares, all of them resting. Returns 0 or -ENOMEM. */
 int app_reserve_spares(struct app *a, unsigned n);
@@ -252,7 +252,7 @@ unsigned app_count_alive(const struct app *a); /* processes of all generations *
 unsigned app_count_leaving(const struct app *a);
 /* How many workers the operators want: what the last `scale` says, even if it still waits for another operation. */
 unsigned app_scaled_to(const struct app *a);
-/* Returns true if the app runs, or rests only until its retries resume (retry.h). */
+/* Returns true if the app should be running, or is stopped only until its retries resume (retry.h). */
 bool app_is_meant_to_run(const struct app *a);
 /* Returns true if a wanted slot is starting a worker, or is waiting to. */
 bool app_has_starting_slot(const struct app *a);
@@ -289,7 +289,7 @@ struct op *step_of(const struct app *a);
 bool app_is_job(const struct app *a, const struct generation *g);
 /* Returns true if the configuration says, or a worker has shown, that it serves none. */
 bool app_is_known_job(const struct app *a, const struct generation *g);
-/* Only slots from `home` up to the one before app_pair_end() may use the sockets of slot `home`. */
+/* Only slots in the range [home, app_pair_end()) may use the sockets of slot `home`. */
 unsigned app_pair_end(const struct app *a, unsigned home);
 /* Returns how many slots use that socket, or used it last. */
 unsigned app_count_slots_at(const struct app *a, unsigned home, unsigned seat);

@@ -41,7 +41,7 @@ struct generation {
 	/* The longest time that a worker took until it accepted a test connection. */
 	uint64_t boot_us;
 	bool epollsets; /* shared ones: a worker asked for its set, and all will */
-	bool released; /* its command of the key `release` has ended well */
+	bool released; /* its release command has succeeded */
 	unsigned ports; /* generations with the same one listen at the same addresses */
 	unsigned lineage; /* generations with the same one share their evidence (evidence.h) */
 	bool unproven; /* no worker of it has served yet */
@@ -66,8 +66,7 @@ void generation_assign(struct core *c, struct generation **at, struct generation
 bool generation_has_served(const struct generation *g);
 /* Returns true if the app runs at the times of the key `schedule` only; g may be NULL. */
 bool schedule_is_set(const struct generation *g);
-/* Returns true if the generation has a command for its release that has not ended well yet. g may be
- * NULL. */
+/* Returns true if the generation has a release command that has not succeeded yet. g may be NULL. */
 bool releasecommand_is_missing(const struct generation *g);
 /* Returns true if a worker of g must be the only process of its app, in any slot and of any generation. */
 bool generation_runs_alone(const struct generation *g);

@@ -28,11 +28,11 @@ enum op_kind {
 
 /* Where an operation is. The table in opstate.c has the legal transitions. */
 enum op_phase {
-	/* It has not begun. */
+	/* Before the operation begins */
 	PHASE_QUEUED,
 	PHASE_STOPPED, /* START: it was a restart, whose old workers have exited */
 	PHASE_CANCELING, /* ROLLBACK: it cancels the change before it, which has yet to end */
-	/* It has begun. */
+	/* After the operation has begun */
 	PHASE_RUNNING,
 	PHASE_STARTING, /* RELOAD, SCALE, RESUME: it waits for workers that it started without a rollout */
 	PHASE_RESTARTING, /* START: the second half of a restart */
@@ -43,7 +43,7 @@ enum op_phase {
 
 /* How far a step of a deploy may go (deploy.h). */
 enum deploy_stage {
-	STAGE_NONE, /* it is no step, or no longer one: to its end */
+	STAGE_NONE, /* not, or no longer, part of a deploy, so it runs to its end */
 	STAGE_WAITS,
 	STAGE_RELEASE, /* its release command may run */
 	STAGE_FIRST, /* one worker may be replaced, and its predecessor stands by */
@@ -87,7 +87,7 @@ struct op {
 	bool told; /* START, RESTART: the log says which app it waits for */
 	bool retried; /* START: it has started a failed migration again */
 	bool unordered; /* it ignores `after`: a stop in a cycle, or a start that resumes retries */
-	unsigned deploy; /* the number of the change that it belongs to; 0 = it is no change */
+	unsigned deploy; /* the number of the change that it belongs to; 0 = none */
 	struct deploy_step step;
 	struct request **requests; /* who waits for it */
 	size_t requests_len;

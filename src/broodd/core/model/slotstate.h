@@ -67,7 +67,7 @@ struct slot {
 	struct addresses at; /* addresses where its next worker has to listen */
 	unsigned at_generation, at_number; /* of the last one; generation 0 = they may all go */
 	bool had_port; /* a sample has shown one of its workers listening (ownport.h) */
-	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
+	unsigned queued[2]; /* consecutive samples in which that seat's queue was not empty */
 	unsigned queue_len[2]; /* in the last sample */
 
 	/* When the next one starts (backoff.c) */
@@ -88,7 +88,7 @@ struct slot {
 	unsigned history_at; /* count of entries ever; newest is (at - 1) % LEN */
 };
 
-/* Returns the slot whose sockets are in use: the slot's own, or those of a neighbour. */
+/* Returns the slot whose sockets are in use: the slot's own, or those of a neighbor. */
 static inline unsigned
 slot_home(const struct slot *s)
 {
@@ -98,7 +98,7 @@ slot_home(const struct slot *s)
 /* Reserves memory for the timers of all apps, slots and workers and of one more each, so that arming a
  * timer can't fail. */
 int slot_reserve_timers(struct core *c);
-/* Returns a slot that rests; NULL if out of memory. g may be NULL. */
+/* Returns a new slot in SLOT_RESTING, or NULL if out of memory. g may be NULL. */
 struct slot *slot_new(struct app *a, unsigned index, struct generation *g);
 /* Frees a slot, which has no worker. */
 void slot_free(struct slot *s);
@@ -114,7 +114,7 @@ bool slot_lives(const struct slot *s);
 bool slot_is_done(const struct slot *s);
 /* Returns true if the slot's worker waits for the system to give it a process. */
 bool slot_is_short(const struct slot *s);
-/* Returns true if a start of the slot's worker has failed, and none has got ready since. */
+/* Returns true if a start of the slot's worker has failed, and none has become ready since. */
 bool slot_is_failing(const struct slot *s);
 /* Returns true if the slot's worker is a spare that has just taken over; such a slot counts as
  * serving. */

@@ -74,7 +74,7 @@ struct worker_startup {
 	uint64_t missed_us; /* when a sample last showed that a child had lived unseen, or 0 */
 };
 
-/* READY and STALLED (stall.c, queues.c, recycle.c). */
+/* READY and STALLED (stall.c, acceptqueue.c, recycle.c). */
 struct worker_serving {
 	unsigned probe_failures; /* consecutive failed health checks */
 	bool is_attached; /* it may be at a breakpoint, so silence is no evidence */
@@ -107,7 +107,7 @@ struct worker_drain {
 	bool written_off; /* it has survived SIGKILL for CORE_KILL_WAIT_MS */
 };
 
-/* What the program has shown (evidence.h). No phase resets it, and only `at` can shrink. */
+/* Evidence of readiness (evidence.h). No phase resets it, and only `at` can shrink. */
 struct worker_shown {
 	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
 	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
@@ -164,18 +164,18 @@ struct worker {
 	uint64_t start_us; /* the same, plus the master's standstills and its own waits for a CPU */
 	uint64_t ready_us; /* 0 = never was */
 	bool lost_keeper; /* nobody answers its intercepted calls (recycle.c) */
-	int operator_signal; /* last signal sent on an operator's word */
+	int operator_signal; /* last signal sent at an operator's request */
 	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
 
-	/* Socket (pair.c, steering.c) */
+	/* Socket (pair.c, steeringset.c) */
 	unsigned seat; /* 0 or 1, of worker_home() */
-	unsigned back; /* so many slots before its own is the one whose sockets it has (pair.c) */
+	unsigned back; /* its slot index minus that of the slot whose sockets it uses (pair.c) */
 	bool has_epollset; /* one that the master filled; it may hold sockets of other slots */
-	unsigned neighbours; /* as it asked: 0 = all (T2) */
+	unsigned neighbours; /* as requested by the worker; 0 = all */
 
 	struct worker_shown shown;
 
-	/* What the program tells the master (worker.c, errorrate.c, stall.c) */
+	/* Reports from the program (worker.c, errorrate.c, stall.c) */
 	bool speaks; /* sent a control message */
 	bool mute; /* closed its channel */
 	enum listen_call listen_call;

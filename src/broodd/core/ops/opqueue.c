@@ -410,7 +410,7 @@ await_release(struct app *a, struct op *op, struct generation *g)
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
 
-/* An app that rests until its retries resume has no worker to replace, and still has to wait for other apps. */
+/* An app that is stopped until its retries resume has no worker to replace, and still has to wait for other apps. */
 static bool
 is_really_start(const struct app *a, const struct op *op)
 {

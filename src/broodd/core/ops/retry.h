@@ -30,9 +30,9 @@ void retry_explain_wait(struct app *a, const struct op *op);
 /* The queue is empty. Returns true if this has queued a start. */
 bool retry_resume(struct app *a);
 
-/* The rest returns false or NULL for an app without a note. */
+/* The functions below return false or NULL for an app without a note. */
 
-/* Returns true if the head of the queue has to make room for a command behind it. */
+/* Returns true if the head of the queue has to yield to a later command. */
 bool retry_gives_way(const struct app *a);
 /* Returns a queued command that does not wait for the workers that the head is starting, or NULL. */
 const struct op *retry_find_replacement(const struct app *a);

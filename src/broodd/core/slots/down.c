@@ -1,5 +1,5 @@
 /*
- * Derives from an app's slots, operations and outage whether it is down. Nothing here changes the state.
+ * Read-only queries that determine whether an app is down, based on its slots, operations and outage.
  */
 #include "broodd/core/slots/down.h"
 

@@ -1,5 +1,5 @@
 /*
- * down: tells whether an app is down. It is if it has served, is meant to run, and has no ready worker because of
+ * down: an app is down if it has served, is meant to run, and has no ready worker because of
  * a failure: its own, or that of an app that it comes after.
  */
 #ifndef BROOD_CORE_DOWN_H
