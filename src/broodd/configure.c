@@ -49,13 +49,17 @@ static const struct rollout_wish plain_rollout, automatic_rollout = {.is_automat
 static int
 config_refused(struct loop *l, int r, const struct conf_errors *errs, struct err *e)
 {
-	struct str all = {0};
+	struct str all = {0}, redacted = {0};
 
 	for (size_t i = 0; i < errs->len; i++) {
 		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", errs->text[i]);
 		str_addf(&all, "%s%s", i > 0 ? "; " : "", errs->text[i]);
+		str_addf(&redacted, "%s%s", i > 0 ? "; " : "", errs->redacted[i]);
 	}
 	err_set(e, r, "%s", errs->len > 0 ? str_text(&all) : strerror(-r));
+	if (errs->len > 0)
+		(void)snprintf(e->redacted, sizeof(e->redacted), "%s", str_text(&redacted));
+	str_free(&redacted);
 	str_free(&all);
 	return r;
 }

@@ -429,7 +429,7 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	if (l->options.recalled)
 		recalled_done(l->options.recalled);
 	l->options.recalled = NULL;
-	history_end(l, r < 0 ? e->text : "");
+	history_end(l, r < 0 ? e : NULL);
 	if (r < 0) {
 		*ret_code = launch_exit_code(l);
 		/* 126 and 127 are for users who typed the command, as in a shell. For a

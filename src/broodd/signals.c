@@ -178,7 +178,7 @@ reload(struct loop *l)
 	request = s->reload = replies_expect(l, on_reloaded, s);
 	/* configure_again() has logged the errors. */
 	r = configure_again(l, NULL, NULL, request, &e);
-	history_end(l, r < 0 ? e.text : "");
+	history_end(l, r < 0 ? &e : NULL);
 	if (r < 0 && s->reload == request) {
 		replies_forget(l, request);
 		s->reload = 0;

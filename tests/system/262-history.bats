@@ -218,6 +218,26 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	run -1 grep -e opensesame -e "$TOKEN" "$(history_file)"
 }
 
+@test "a refused value is shown but stays out of the history, whatever it contains" {
+	local row
+
+	project web
+	release amber
+	brood deploy
+	cp brood.conf good
+	for row in 'user = a: opensesame|no such user' 'directory = "a: opensesame"|No such file' \
+		'release = "./a: opensesame"|not found' 'command = KEY=1 ./serve "a: opensesame"|not found' \
+		'command = ./serve -H "Token: opensesame|quote' 'stop_timeout = "opensesame"|expected'; do
+		{ grep -v "^${row%% *} " good && echo "${row%|*}"; } > brood.conf
+		run_failing brood deploy
+		[[ $output == *opensesame* && $(last .cause) == *"${row%% *} = ...: "*"${row#*|}"* ]]
+	done
+	kill -HUP "$(brood pid)"
+	retry_until 20 last_is "reload - failed"
+	brood shutdown
+	run -1 grep opensesame "$(history_file)"
+}
+
 # check SHELL: gives the current release a check that prints a secret and then runs SHELL
 check() {
 	printf '#!/bin/sh\necho "db: opensesame"\n%s\n' "$1" > current/check

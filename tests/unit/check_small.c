@@ -27,6 +27,19 @@ START_TEST(an_error_gains_context_on_its_way_up)
 }
 END_TEST
 
+START_TEST(a_redacted_error_has_no_value_or_hint)
+{
+	struct err e;
+
+	(void)err_set(&e, -1, "no such user");
+	ck_assert_int_eq(err_set_value(&e, -ENOENT, "user = ", "a: b", "%s", e.text), -ENOENT);
+	err_add_hint(&e, "; use %s", "b");
+	(void)err_wrap(&e, -1, "app web");
+	ck_assert_str_eq(e.text, "app web: user = a: b: no such user; use b");
+	ck_assert_str_eq(e.redacted, "app web: user = ...: no such user");
+}
+END_TEST
+
 START_TEST(an_error_too_long_is_cut)
 {
 	struct err e = {0};
@@ -161,7 +174,8 @@ int
 main(void)
 {
 	const TTest *const tests[] = {an_error_gains_context_on_its_way_up,
-	    an_error_too_long_is_cut, wall_time_is_shown_in_utc,
+	    a_redacted_error_has_no_value_or_hint, an_error_too_long_is_cut,
+	    wall_time_is_shown_in_utc,
 	    each_day_of_four_centuries_has_its_date, monotonic_time_goes_on,
 	    flags_of_a_descriptor_are_set_and_cleared, x6_closed_standard_descriptors_become_null,
 	    all_is_written_or_an_error_told, f6_the_nth_allocation_fails};

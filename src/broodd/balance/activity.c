@@ -158,7 +158,7 @@ take_sample(uv_timer_t *timer)
 	bool is_last = x->kind != SAMPLE_NEXT;
 	struct event ev = {.kind = EVENT_ACTIVITY, .app = x->app};
 	struct freeze frozen = {0};
-	struct err e = {{0}};
+	struct err e = {0};
 	int r = 0;
 
 	if (!la || x->pauses > 0)

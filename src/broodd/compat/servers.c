@@ -227,7 +227,7 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 {
 	const struct worker *w = core_find_worker(l->core, p->worker);
 	const struct server_data *data;
-	struct err why = {{0}}, *e = fails_often(failed) ? NULL : &why;
+	struct err why = {0}, *e = fails_often(failed) ? NULL : &why;
 	int r = -EINVAL;
 
 	*ret = (struct server_answer){.fd = -1, .data = q->data, .data_len = q->data_len};

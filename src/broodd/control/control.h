@@ -39,7 +39,7 @@ struct control_host {
 	int (*add_source)(const struct loop *l, struct str *out, struct err *e);
 	/* Called around each request, for the history: see broodd/releases/history.h. Both may be NULL. */
 	bool (*begin_request)(struct loop *l, const json_t *request, int client_fd);
-	void (*end_request)(struct loop *l, const char *refusal);
+	void (*end_request)(struct loop *l, const struct err *refusal);
 	/* Called before queued output is written to the clients. May be NULL. */
 	void (*before_writing)(struct loop *l);
 	/* Called for each line that a step writes (api/stepfeed.h). May be NULL. */

@@ -114,6 +114,14 @@ answer_error(struct client *c, const json_t *id, int code, const char *message, 
 	send_error(c, id, code, message, data);
 }
 
+/* Like answer_error(), but keeps the redacted text of e for the history. */
+static void
+answer_refusal(struct client *c, const json_t *id, int code, const struct err *e, json_t *data)
+{
+	c->control->refusal = *e;
+	send_error(c, id, code, e->text, data);
+}
+
 static void on_reply(struct loop *l, void *arg, const struct action *reply);
 
 static void
@@ -413,7 +421,7 @@ plan_waiter(struct client *c, const struct ctl_plan *plan, const json_t *id, str
 
 /* Answers a request whose operation could not start. */
 static void
-plan_failed(struct client *c, struct waiter *w, const json_t *id, int code, const char *message)
+plan_failed(struct client *c, struct waiter *w, const json_t *id, int code, const struct err *e)
 {
 	json_t *data = NULL;
 
@@ -423,7 +431,7 @@ plan_failed(struct client *c, struct waiter *w, const json_t *id, int code, cons
 		LL_DELETE(c->waiters, w);
 		waiter_free(w);
 	}
-	answer_error(c, id, code, message, data);
+	answer_refusal(c, id, code, e, data);
 }
 
 /* Makes the request fail although its operation goes ahead. w may be NULL. */
@@ -458,12 +466,12 @@ do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
 	if (ev.kind == EVENT_SCALE) {
 		err = c->control->host->prepare_scale(l, plan->app, ev.scale.workers, &e);
 		if (err < 0) {
-			plan_failed(c, w, id, code_of_errno(err), e.text);
+			plan_failed(c, w, id, code_of_errno(err), &e);
 			return;
 		}
 	}
 	if (ev.kind == EVENT_ROLLBACK && !ev.app && outcome_prepare_rollback(l, &e) < 0) {
-		plan_failed(c, w, id, RPC_FAILED, e.text);
+		plan_failed(c, w, id, RPC_FAILED, &e);
 		return;
 	}
 	if (plan->close && ev.app)
@@ -520,9 +528,9 @@ do_reconfigure(struct client *c, struct ctl_plan *plan, const json_t *id)
 	err = c->control->host->reconfigure(
 	    c->control->loop, app, &plan->wish, w ? w->requests[0] : 0, &e);
 	if (err == -ENXIO && plan->is_new)
-		plan_failed(c, w, id, plan->code, plan->message);
+		plan_failed(c, w, id, err_set(&e, plan->code, "%s", plan->message), &e);
 	else if (err < 0)
-		plan_failed(c, w, id, code_of_errno(err), e.text);
+		plan_failed(c, w, id, code_of_errno(err), &e);
 	else if (skips && !plan->wait)
 		send_error(c, id, RPC_FAILED, c->control->refusal.text, NULL);
 	else
@@ -549,7 +557,7 @@ carry_out(struct client *c, const struct ctl_plan *plan, const json_t *id,
 	err = c->control->host->apply_changes(
 	    c->control->loop, changes, &plan->wish, w ? w->requests[0] : 0, &e);
 	if (err < 0)
-		plan_failed(c, w, id, code_of_errno(err), e.text);
+		plan_failed(c, w, id, code_of_errno(err), &e);
 	else if (!plan->wait && changes->skipped.len > 0)
 		send_error(c, id, RPC_FAILED, c->control->refusal.text, NULL);
 	else if (!plan->wait)
@@ -568,7 +576,7 @@ do_upgrade(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		return;
 	err = c->control->host->upgrade(c->control->loop, plan->path, w ? w->requests[0] : 0, &e);
 	if (err < 0)
-		plan_failed(c, w, id, code_of_errno(err), e.text);
+		plan_failed(c, w, id, code_of_errno(err), &e);
 }
 
 static void
@@ -585,7 +593,7 @@ do_apply(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		return;
 	}
 	if (err < 0) {
-		answer_error(c, id, code_of_errno(err), e.text,
+		answer_refusal(c, id, code_of_errno(err), &e,
 		    diskhint_add(c->control->loop, hint_of(plan), plan->app, NULL));
 		return;
 	}
@@ -905,7 +913,7 @@ do_plan_moved(struct client *c, struct ctl_plan *plan, const json_t *id)
 	int err = c->control->host->move(l, plan->file, plan->directory, &e);
 
 	if (err < 0) {
-		answer_error(c, id, code_of_errno(err), e.text, NULL);
+		answer_refusal(c, id, code_of_errno(err), &e, NULL);
 		return;
 	}
 	do_plan(c, plan, id);
@@ -933,7 +941,7 @@ request_handle(struct client *c, const json_t *request)
 	else
 		do_plan(c, &plan, id);
 	if (is_recorded)
-		ctl->host->end_request(ctl->loop, ctl->refusal.text);
+		ctl->host->end_request(ctl->loop, *ctl->refusal.text ? &ctl->refusal : NULL);
 	ctl_plan_done(&plan);
 	client_touch(c);
 }

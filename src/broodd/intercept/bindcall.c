@@ -397,7 +397,7 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 	bool named = found && i < q->la->app->listen_len, is_served = named || is_served_by_app(q);
 	struct listener *ls = found ? q->la->listeners[i] : NULL;
 	struct node_query query;
-	struct err e = {{0}};
+	struct err e = {0};
 	int r = 0;
 
 	make_query(q, &query);
@@ -534,7 +534,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 {
 	struct listener *ls = NULL;
 	struct node_query query;
-	struct err e = {{0}};
+	struct err e = {0};
 	const char *obstacle;
 	size_t i = 0;
 	bool named;

@@ -343,6 +343,6 @@ binder_check(const struct launch *la, struct err *e)
 	int r = check_program(la, e);
 
 	if (r < 0)
-		return err_wrap(e, r, "command = %s", la->argv[0]);
+		return err_set_value(e, r, "command = ", la->argv[0], "%s", e->text);
 	return check_module(la, EXTRAS_BIND_MODULE, e);
 }

@@ -122,10 +122,9 @@ static int
 explain(struct err *e, int r, const char *value)
 {
 	struct str hint = {0};
-	size_t len = strlen(e->text);
 
 	if (conf_add_hint(value, &hint))
-		(void)snprintf(e->text + len, sizeof(e->text) - len, " (%s)", str_text(&hint));
+		err_add_hint(e, " (%s)", str_text(&hint));
 	str_free(&hint);
 	return r;
 }
@@ -140,8 +139,8 @@ check_rights(const struct launch *la, struct err *e)
 	if (la->user.uid != geteuid())
 		cred_add_lacking(&lacking, true);
 	if (lacking.len > 0)
-		r = err_set(
-		    e, -EPERM, "user = %s: the master lacks %s", la->app->user, str_text(&lacking));
+		r = err_set_value(
+		    e, -EPERM, "user = ", la->app->user, "the master lacks %s", str_text(&lacking));
 	str_free(&lacking);
 	return r;
 }
@@ -163,16 +162,16 @@ find_user(struct launch *la, struct err *e)
 	r = cred_lookup(user, app->group, &la->user);
 	if (r == -ESRCH)
 		return explain(
-		    e, err_set(e, r, "group = %s: no such group", app->group), app->group);
+		    e, err_set_value(e, r, "group = ", app->group, "no such group"), app->group);
 	if (r < 0)
 		return explain(e,
-		    err_set(
-		        e, r, "user = %s: %s", user, r == -ENOENT ? "no such user" : strerror(-r)),
+		    err_set_value(
+		        e, r, "user = ", user, "%s", r == -ENOENT ? "no such user" : strerror(-r)),
 		    user);
 	if (geteuid() != 0 && la->user.uid != geteuid()) {
 		cred_user_free(&la->user);
-		return err_set(
-		    e, -EPERM, "user = %s: only root can run workers as another user", user);
+		return err_set_value(
+		    e, -EPERM, "user = ", user, "only root can run workers as another user");
 	}
 	la->change_user = true;
 	return check_rights(la, e);
@@ -187,9 +186,9 @@ find_directory(struct launch *la, struct err *e)
 	la->directory = realpath(la->running ? la->running->directory : name, NULL);
 	if (!la->directory || stat(la->directory, &st) != 0)
 		return explain(
-		    e, err_set(e, -errno, "directory = %s: %s", name, strerror(errno)), name);
+		    e, err_set_value(e, -errno, "directory = ", name, "%s", strerror(errno)), name);
 	if (!S_ISDIR(st.st_mode))
-		return err_set(e, -ENOTDIR, "directory = %s: not a directory", name);
+		return err_set_value(e, -ENOTDIR, "directory = ", name, "not a directory");
 	return 0;
 }
 
@@ -308,22 +307,23 @@ find_program(struct launch *la, bool run_as_root, struct err *e)
 	if (r == -ENOENT && la->argv == la->app->argv &&
 	    (conf_add_command_hint(la->app, &hint) || add_file_hint(la, &hint) ||
 	        add_package_hint(la, &hint))) {
-		(void)err_set(e, r, "command = %s: not found: %s", la->argv[0], str_text(&hint));
+		(void)err_set_value(e, r, "command = ", la->argv[0], "not found");
+		err_add_hint(e, ": %s", str_text(&hint));
 		str_free(&hint);
 		return r;
 	}
 	if (r == -ENOENT)
-		return err_set(e, r, "command = %s: not found (%s %s)", la->argv[0],
+		return err_set_value(e, r, "command = ", la->argv[0], "not found (%s %s)",
 		    strchr(la->argv[0], '/') ? "directory" : "PATH",
 		    strchr(la->argv[0], '/') ? la->directory : path_list);
 	if (r == -EACCES && add_mode_hint(la, &hint)) {
-		(void)err_set(
-		    e, r, "command = %s: %s: %s", la->argv[0], strerror(-r), str_text(&hint));
+		(void)err_set_value(e, r, "command = ", la->argv[0], "%s", strerror(-r));
+		err_add_hint(e, ": %s", str_text(&hint));
 		str_free(&hint);
 		return r;
 	}
 	if (r < 0)
-		return err_set(e, r, "command = %s: %s", la->argv[0], strerror(-r));
+		return err_set_value(e, r, "command = ", la->argv[0], "%s", strerror(-r));
 	return run_as_root ? check_owners(la, la->program, e) : 0;
 }
 
@@ -340,11 +340,11 @@ find_command(const struct launch *la, const char *key, char *const *argv, bool r
 		return 0;
 	r = resolve_program(la, name, &program);
 	if (r == -ENOENT)
-		return err_set(e, r, "%s%s: not found (%s %s)", key, name,
+		return err_set_value(e, r, key, name, "not found (%s %s)",
 		    strchr(name, '/') ? "directory" : "PATH",
 		    strchr(name, '/') ? la->directory : path_list);
 	if (r < 0)
-		return err_set(e, r, "%s%s: %s", key, name, strerror(-r));
+		return err_set_value(e, r, key, name, "%s", strerror(-r));
 	r = run_as_root ? check_owners(la, program, e) : 0;
 	free(program);
 	return r;
@@ -408,11 +408,11 @@ refuse_wrapper(const struct launch *la, const char *line, struct err *e)
 		str_add(&command, i > 0 ? " " : "");
 		quote_add_word(&command, la->argv[i]);
 	}
-	err_set(e, -EINVAL,
-	    "command = %s: %s is itself a Node.js program and would take the worker's place in the "
-	    "cluster; use%s%s",
-	    str_text(&command), nodewords_is_node(name) ? "the launcher" : name,
-	    *line ? known : " the command that it runs", *line ? line : unknown);
+	err_set_value(e, -EINVAL, "command = ", str_text(&command),
+	    "%s is itself a Node.js program and would take the worker's place in the cluster",
+	    nodewords_is_node(name) ? "the launcher" : name);
+	err_add_hint(
+	    e, "; use%s%s", *line ? known : " the command that it runs", *line ? line : unknown);
 	str_free(&command);
 	return -EINVAL;
 }
@@ -553,8 +553,8 @@ find_cpus(struct launch *la, struct err *e)
 	else
 		parse_cpus(text, &allowed, &la->cpus);
 	if (CPU_COUNT(&la->cpus) == 0)
-		return err_set(
-		    e, -EINVAL, "cpu_affinity = %s: none of these CPUs is available", text);
+		return err_set_value(
+		    e, -EINVAL, "cpu_affinity = ", text, "none of these CPUs is available");
 	return 0;
 }
 

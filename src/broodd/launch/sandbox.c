@@ -383,7 +383,7 @@ sandbox_make_policy(const struct loop *l, const struct launch *la, const struct 
 }
 
 static int
-check_paths(const struct launch *la, const char *key, char *const *paths, struct err *e)
+check_paths(const struct launch *la, const char *label, char *const *paths, struct err *e)
 {
 	char real[PATH_MAX];
 
@@ -396,8 +396,8 @@ check_paths(const struct launch *la, const char *key, char *const *paths, struct
 		error = errno;
 		if (!conf_add_hint(*paths, &hint))
 			str_add(&hint, "create it, or prefix it with - to make it optional");
-		(void)err_set(
-		    e, -error, "%s = %s: %s; %s", key, *paths, strerror(error), str_text(&hint));
+		(void)err_set_value(e, -error, label, *paths, "%s", strerror(error));
+		err_add_hint(e, "; %s", str_text(&hint));
 		str_free(&hint);
 		return -error;
 	}
@@ -421,8 +421,8 @@ sandbox_check(const struct launch *la, struct err *e)
 		str_free(&gaps);
 		return r;
 	}
-	r = check_paths(la, "sandbox_read", la->app->sandbox_read, e);
-	return r < 0 ? r : check_paths(la, "sandbox_write", la->app->sandbox_write, e);
+	r = check_paths(la, "sandbox_read = ", la->app->sandbox_read, e);
+	return r < 0 ? r : check_paths(la, "sandbox_write = ", la->app->sandbox_write, e);
 }
 
 int

@@ -78,11 +78,10 @@ check_shapes(const struct launch *la, struct err *e)
 {
 	for (size_t i = 0; i < la->listeners_len && !is_steered(la); i++)
 		if (la->listeners[i]->shape == LISTENER_STEERED)
-			return err_set(e, -EINVAL,
-			    "listen = %s: this address has one socket per worker, but another "
+			return err_set_value(e, -EINVAL, "listen = ", la->listen[i]->text,
+			    "this address has one socket per worker, but another "
 			    "address of the app has a shared socket; use different addresses, or "
-			    "restart broodd",
-			    la->listen[i]->text);
+			    "restart broodd");
 	return 0;
 }
 
@@ -162,7 +161,7 @@ open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 	if (r < 0) {
 		conf_listen_free(copy);
 		if (use && use->takes_socket && core_is_from_boot(l->core))
-			return err_set(e, r, "offer = %s: %s", conf->text, strerror(-r));
+			return err_set_value(e, r, "offer = ", conf->text, "%s", strerror(-r));
 		if (!la->plan.expects_offer)
 			return 0;
 		return err_set(e, r,
@@ -523,8 +522,8 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 		return 0;
 	}
 	if (n >= CONF_LISTENERS_MAX)
-		return err_set(e, -EMFILE, "listen = %s: an app can have at most %d addresses",
-		    conf->text, CONF_LISTENERS_MAX);
+		return err_set_value(e, -EMFILE, "listen = ", conf->text,
+		    "an app can have at most %d addresses", CONF_LISTENERS_MAX);
 	if (ARRAY_RESIZE(la->listeners, n + 1) < 0 || ARRAY_RESIZE(la->listen, n + 1) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	copy = conf_listen_copy(conf);

@@ -214,8 +214,9 @@ refuse_name(
     struct err *e, int r, const struct conf_listen *conf, const char *kind, const char *name)
 {
 	if (r == -ENOENT || r == -ESRCH)
-		return err_set(e, r, "listen = %s: no %s \"%s\"", conf->text, kind, name);
-	return err_set(e, r, "listen = %s: %s \"%s\": %s", conf->text, kind, name, strerror(-r));
+		return err_set_value(e, r, "listen = ", conf->text, "no %s \"%s\"", kind, name);
+	return err_set_value(
+	    e, r, "listen = ", conf->text, "%s \"%s\": %s", kind, name, strerror(-r));
 }
 
 static int
@@ -716,10 +717,10 @@ check_unchanged(const struct listener *ls, const struct conf_app *app,
 		what = "another mode or owner";
 	if (!what)
 		return 0;
-	return err_set(e, -EINVAL,
-	    "listen = %s: %s is not possible while the address is open; "
+	return err_set_value(e, -EINVAL, "listen = ", conf->text,
+	    "%s is not possible while the address is open; "
 	    "use another address, or stop broodd and start it again",
-	    conf->text, what);
+	    what);
 }
 
 int
@@ -819,8 +820,8 @@ listener_grow(struct listener *ls, const struct conf_listen *conf, unsigned work
 	/* A socket that was opened alone is in no group yet. The kernel makes the group when the
 	 * next socket joins. */
 	if (setsockopt(ls->fds[0], SOL_SOCKET, SO_REUSEPORT, &(int){1}, sizeof(int)) != 0)
-		return err_set(
-		    e, -errno, "listen = %s: SO_REUSEPORT: %s", conf->text, strerror(errno));
+		return err_set_value(
+		    e, -errno, "listen = ", conf->text, "SO_REUSEPORT: %s", strerror(errno));
 	while (ls->len < workers) {
 		r = append(ls, &spec, e);
 		if (r < 0) {

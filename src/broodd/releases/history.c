@@ -26,6 +26,7 @@
 #include "lib/proto/printable.h"
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
+#include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/units.h"
@@ -320,22 +321,6 @@ follow_rollout(struct loop *l, const char *app)
 
 /* --- outcomes ------------------------------------------------------------------------------- */
 
-/* An error in the configuration may quote a setting, as in "key = value: reason". Matching the
- * INI syntax covers every such message, so none can leak a value by forgetting to mark it. */
-static void
-add_without_values(struct str *out, const char *text)
-{
-	const char *value;
-
-	while ((value = strstr(text, " = "))) {
-		str_addf(out, "%.*s = ...", (int)(value - text), text);
-		text = strstr(value, ": ");
-		if (!text)
-			return;
-	}
-	str_add(out, text);
-}
-
 /* Keeps the first failure. failure may be NULL. */
 static void
 put_cause(json_t *object, const char *failure)
@@ -450,10 +435,9 @@ history_begin_hangup(struct loop *l)
 }
 
 void
-history_end(struct loop *l, const char *refusal)
+history_end(struct loop *l, const struct err *refusal)
 {
 	struct history *h = l->master->history;
-	struct str cause = {0};
 	struct entry *e;
 	json_t *object;
 
@@ -465,9 +449,7 @@ history_end(struct loop *l, const char *refusal)
 	put_releases(l, e, object);
 	json_decref(h->before);
 	h->before = NULL;
-	add_without_values(&cause, refusal);
-	settle_entry(l, e, object, *refusal ? str_text(&cause) : NULL);
-	str_free(&cause);
+	settle_entry(l, e, object, refusal ? refusal->redacted : NULL);
 	recovery_promise(l);
 }
 

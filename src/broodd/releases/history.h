@@ -15,6 +15,7 @@
 #include <stdbool.h>
 
 struct action;
+struct err;
 struct inherited_core;
 struct loop;
 
@@ -29,8 +30,9 @@ bool history_begin_request(struct loop *l, const json_t *request, int client_fd)
 void history_begin_start(struct loop *l);
 /* Begins an entry for a reload by SIGHUP. */
 void history_begin_hangup(struct loop *l);
-/* Call this when the core has the command's requests. refusal: why one could not be made, or "". */
-void history_end(struct loop *l, const char *refusal);
+/* Call this when the core has the command's requests. refusal: why one could not be made, or NULL.
+ * Only its redacted text is recorded. */
+void history_end(struct loop *l, const struct err *refusal);
 /* Call this before each action is performed, and again if a reply turns into a failure. */
 void history_on_action(struct loop *l, const struct action *a);
 

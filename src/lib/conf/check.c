@@ -565,10 +565,8 @@ check_http(struct load *l, const struct raw_section *s)
 	if (http->listen)
 		warn_of_shared_address(l, place_of_key(l, s, "listen"), http->listen);
 	if (http->hosts && !are_hosts(http->hosts))
-		load_error(l, place_of_key(l, s, "hosts"),
-		    "hosts = %.80s: expected names such as status.example.com, without http:// or "
-		    "a port",
-		    http->hosts);
+		load_refuse_value(l, place_of_key(l, s, "hosts"), "hosts", http->hosts,
+		    "expected names such as status.example.com, without http:// or a port", NULL);
 }
 
 static void

@@ -342,6 +342,7 @@ struct conf {
 /* What was wrong, all of it: "FILE:LINE:COL: text" each, or "LABEL: text". */
 struct conf_errors {
 	char **text;
+	char **redacted; /* the same lines without refused values; NULL in a list of warnings */
 	size_t len;
 	size_t dropped;			/* beyond 100 */
 };

@@ -167,7 +167,11 @@ void add_dollar_escaped(struct str *out, const char *text);
 /* error.c: "FILE:LINE:COL: text" into load->errs, which is kept in the order of lines. */
 void load_error(struct load *l, const struct place *at, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same into src->warnings, for what does not keep the configuration from being used. */
+/* The same for a refused value: "KEY = VALUE: reason". A hint, if not NULL, is shown in place of the reason.
+ * The redacted line has the reason, and neither the value nor the hint. */
+void load_refuse_value(struct load *l, const struct place *at, const char *key, const char *value,
+    const char *reason, const char *hint);
+/* Like load_error(), into src->warnings, for what does not keep the configuration from being used. */
 void load_warning(struct load *l, const struct place *at, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 /* Adds the hash of a warning to conf->warnings. */

@@ -12,6 +12,8 @@
 #include "lib/util/str.h"
 #include "lib/conf/confparts.h"
 
+#define SHOWN_MAX 80 /* bytes of a value in a message */
+
 static bool
 is_before(const struct place *a, const struct place *b)
 {
@@ -37,20 +39,35 @@ position(const struct load *l, const struct place *at)
 	return begin;
 }
 
-static int
-insert(struct load *l, const struct place *at, char *text)
+/* Returns false, and counts the error, if the list is full. */
+static bool
+has_room(struct conf_errors *errs)
+{
+	errs->dropped += errs->len >= ERRORS_MAX;
+	return errs->len < ERRORS_MAX;
+}
+
+/* Takes over both lines, which are NULL if memory was short. */
+static void
+insert(struct load *l, const struct place *at, char *text, char *redacted)
 {
 	struct conf_errors *errs = l->errs;
-	size_t i = position(l, at);
+	size_t i = position(l, at), moved = errs->len - i;
 
-	if (ARRAY_RESIZE(errs->text, errs->len + 1) < 0)
-		return -1;
-	memmove(&errs->text[i + 1], &errs->text[i], (errs->len - i) * sizeof(*errs->text));
-	memmove(&l->said[i + 1], &l->said[i], (errs->len - i) * sizeof(*l->said));
+	if (!text || !redacted || ARRAY_RESIZE(errs->text, errs->len + 1) < 0 ||
+	    ARRAY_RESIZE(errs->redacted, errs->len + 1) < 0) {
+		l->no_memory = true;
+		mem_free(text);
+		mem_free(redacted);
+		return;
+	}
+	memmove(&errs->text[i + 1], &errs->text[i], moved * sizeof(*errs->text));
+	memmove(&errs->redacted[i + 1], &errs->redacted[i], moved * sizeof(*errs->redacted));
+	memmove(&l->said[i + 1], &l->said[i], moved * sizeof(*l->said));
 	errs->text[i] = text;
+	errs->redacted[i] = redacted;
 	l->said[i] = *at;
 	errs->len++;
-	return 0;
 }
 
 /* "FILE:LINE:COL: text"; NULL without memory. */
@@ -82,17 +99,35 @@ load_error(struct load *l, const struct place *at, const char *fmt, ...)
 	char *line;
 	va_list ap;
 
-	if (l->errs->len >= ERRORS_MAX) {
-		l->errs->dropped++;
+	if (!has_room(l->errs))
 		return;
-	}
 	va_start(ap, fmt);
 	line = make_line(at, fmt, ap);
 	va_end(ap);
-	if (!line || insert(l, at, line)) {
-		l->no_memory = true;
-		mem_free(line);
-	}
+	insert(l, at, line, line ? mem_strdup(line) : NULL);
+}
+
+__attribute__((format(printf, 2, 3))) static char *
+format_line(const struct place *at, const char *fmt, ...)
+{
+	char *line;
+	va_list ap;
+
+	va_start(ap, fmt);
+	line = make_line(at, fmt, ap);
+	va_end(ap);
+	return line;
+}
+
+void
+load_refuse_value(struct load *l, const struct place *at, const char *key, const char *value,
+    const char *reason, const char *hint)
+{
+	if (has_room(l->errs))
+		insert(l, at,
+		    format_line(at, "%s = %.*s%s: %s", key, SHOWN_MAX, value,
+		        strlen(value) > SHOWN_MAX ? "..." : "", hint ? hint : reason),
+		    format_line(at, "%s = ...: %s", key, reason));
 }
 
 static bool
@@ -125,12 +160,8 @@ load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 	char *line;
 	va_list ap;
 
-	if (!to)
+	if (!to || !has_room(to))
 		return;
-	if (to->len >= ERRORS_MAX) {
-		to->dropped++;
-		return;
-	}
 	va_start(ap, fmt);
 	line = make_line(at, fmt, ap);
 	va_end(ap);
@@ -152,6 +183,9 @@ conf_errors_free(struct conf_errors *errs)
 {
 	for (size_t i = 0; i < errs->len; i++)
 		mem_free(errs->text[i]);
+	for (size_t i = 0; errs->redacted && i < errs->len; i++)
+		mem_free(errs->redacted[i]);
 	mem_free(errs->text);
+	mem_free(errs->redacted);
 	memset(errs, 0, sizeof(*errs));
 }

@@ -13,6 +13,12 @@
 
 #define GLOB_CHARS "*?["
 
+static void
+refuse_include(struct load *l, const struct raw_entry *entry, const char *reason)
+{
+	load_refuse_value(l, &entry->value_at, "include", entry->value, reason, NULL);
+}
+
 char *
 path_beside(const char *file, const char *path)
 {
@@ -78,8 +84,7 @@ include_pattern(struct load *l, const struct raw_entry *entry, const char *patte
 	if (r == GLOB_NOSPACE)
 		l->no_memory = true;
 	else if (r == GLOB_ABORTED)
-		load_error(
-		    l, &entry->value_at, "include = %s: cannot read the directory", entry->value);
+		refuse_include(l, entry, "cannot read the directory");
 	if (r == 0) {
 		/* In the order of bytes whatever the locale: the order of apps is seen. */
 		qsort(found.gl_pathv, found.gl_pathc, sizeof(*found.gl_pathv), by_bytes);
@@ -111,8 +116,8 @@ include_files(struct load *l, const struct raw_entry *entry)
 	int r;
 
 	if (entry->at.file->depth >= INCLUDE_DEPTH_MAX) {
-		load_error(l, &entry->value_at, "include = %s: nested more than %d levels deep",
-		    entry->value, INCLUDE_DEPTH_MAX);
+		(void)err_set(&e, 0, "nested more than %d levels deep", INCLUDE_DEPTH_MAX);
+		refuse_include(l, entry, e.text);
 		return;
 	}
 	hide_variables(l, entry->value);
@@ -120,7 +125,7 @@ include_files(struct load *l, const struct raw_entry *entry)
 	if (r == -ENOMEM)
 		l->no_memory = true;
 	else if (r)
-		load_error(l, &entry->value_at, "include = %s: %s", entry->value, e.text);
+		refuse_include(l, entry, e.text);
 	else if (path.len == 0)
 		load_error(
 		    l, &entry->value_at, "include needs a path, such as include = conf.d/*.conf");

@@ -17,8 +17,6 @@
 #include "lib/util/units.h"
 #include "lib/conf/confparts.h"
 
-#define SHOWN_MAX 80 /* bytes of a value in a message */
-
 static void *
 field(const struct value *v)
 {
@@ -27,30 +25,13 @@ field(const struct value *v)
 
 #define FIELD(type, key, base) (*(const type *)((const char *)(base) + (key)->offset))
 
-/* A habit explains a refusal better than the type can; behind a comment the type may be right. */
-static void
-explain(const struct value *v, const char *shown, struct str *text)
-{
-	struct str hint = {0};
-
-	if (v->entry && hint_is_comment(shown)) {
-		str_add(text, " (a comment stands alone on its line)");
-	} else if (v->entry && !v->key->raw && conf_add_hint(shown, &hint)) {
-		str_reset(text);
-		str_add(text, str_text(&hint));
-	}
-	if (str_failed(&hint))
-		text->failed = true;
-	str_free(&hint);
-}
-
 int
 value_error(const struct value *v, const char *fmt, ...)
 {
 	/* A default that does not parse is a fault of the schema; its test finds it. */
 	static const struct source_file builtin = {.label = "default"};
 	struct place at = {.file = &builtin};
-	struct str text = {0};
+	struct str text = {0}, hint = {0};
 	const char *shown = v->entry ? v->entry->value : v->text;
 	va_list ap;
 
@@ -66,12 +47,17 @@ value_error(const struct value *v, const char *fmt, ...)
 		str_addf(&text, "the expanded value is not a valid %s; see brood.conf(5)",
 		    v->key->type->name);
 	}
-	explain(v, shown, &text);
-	if (str_failed(&text))
+	/* A common mistake explains a refusal better than the type can. With a trailing comment, the
+	 * type's reason may still apply. */
+	if (v->entry && hint_is_comment(shown))
+		str_add(&text, " (a comment stands alone on its line)");
+	else if (v->entry && !v->key->raw)
+		(void)conf_add_hint(shown, &hint);
+	if (str_failed(&text) || str_failed(&hint))
 		v->load->no_memory = true;
 	else
-		load_error(v->load, &at, "%s = %.*s%s: %s", v->key->name, SHOWN_MAX, shown,
-		    strlen(shown) > SHOWN_MAX ? "..." : "", str_text(&text));
+		load_refuse_value(v->load, &at, v->key->name, shown, str_text(&text), hint.data);
+	str_free(&hint);
 	str_free(&text);
 	return -EINVAL;
 }
