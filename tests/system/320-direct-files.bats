@@ -55,6 +55,16 @@ has_worker() {
 	[ "$(variable web KEPT) $(variable web GONE)" = "yes unset" ]
 }
 
+@test "an --env that no app defines gets a warning, also when it is only remembered" {
+	apps 'name: "web", env_live: {STAGE: "live"}'
+	brood start ecosystem.json --env live
+	apps 'name: "web", env_production: {STAGE: "live"}'
+	run -0 brood reload ecosystem.json
+	[[ $output == *"no app defines env_live"* ]]
+	run -0 brood reload ecosystem.json --env $'\xff'
+	[[ $output == *"no app defines env_"* ]]
+}
+
 @test "restart --update-env removes no variable, with or without a master" {
 	A=1 B=1 brood start -a job -l none --set ready=delay:50ms -- sleep 1000
 	B=2 brood restart all --update-env

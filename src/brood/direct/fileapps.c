@@ -18,6 +18,7 @@
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/foreign.h"
+#include "lib/proto/printable.h"
 #include "lib/util/err.h"
 #include "lib/util/fnv.h"
 #include "lib/util/units.h"
@@ -222,6 +223,23 @@ fileapps_print_notes(const struct fileapps *fa)
 	free(due);
 }
 
+/* Prints the warnings that only the translation with a remembered --env has for this app. */
+static void
+print_added_warnings(
+    const struct fileapps *fa, const struct fileapp *app, const struct draft *again)
+{
+	for (size_t i = 0; i < again->notes_len; i++) {
+		struct draft_note *n = &again->notes[i];
+		bool is_due =
+		    n->weight != NOTE_PLAIN && (!n->app || n->app == again->apps[app->index]);
+
+		for (size_t k = 0; is_due && k < fa->draft.notes_len; k++)
+			is_due = strcmp(n->text, fa->draft.notes[k].text) != 0;
+		if (is_due)
+			importfile_print_notes(&fa->file, n, 1);
+	}
+}
+
 /* --- configuration text --------------------------------------------------------------------- */
 
 /* Appends the memo that roster.h describes, and [master]. */
@@ -229,8 +247,8 @@ static void
 add_head(const struct fileapps *fa, const struct fileapp *apps, size_t len, const char *environment,
     struct str *out)
 {
-	json_t *memo = json_pack("{s:{}, s:{}, s:s*, s:s}", "spellings", "groups", "env",
-	    environment, "digest", fa->digest);
+	json_t *memo = json_pack("{s:{}, s:{}, s:o*, s:s}", "spellings", "groups", "env",
+	    environment ? json_shown(environment) : NULL, "digest", fa->digest);
 	const struct cli *cli = fa->file.cli;
 	char *line;
 
@@ -320,8 +338,10 @@ fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, stru
 		return add_background(fa, app, fa->draft.apps[app->index], cli->environment, out);
 	cli_hint(cli, "(%s keeps --env %s)", app->name, last);
 	code = importfile_translate(&fa->file, last, &again);
-	if (code == CLI_OK)
+	if (code == CLI_OK) {
+		print_added_warnings(fa, app, &again);
 		code = add_background(fa, app, again.apps[app->index], last, out);
+	}
 	draft_done(&again);
 	return code;
 }
