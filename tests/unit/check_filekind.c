@@ -20,6 +20,8 @@ static const struct {
     {"app.js", "setInterval(x)", "brood start app.js`"},
     {"server.js", "apps = {\n include: 1,\n web: 'script'}", "brood start server.js`"},
     {"ecosystem.config.js", "x = {\n include: 1}", "brood start ecosystem.config.js`"},
+    {"pm2.config.js", "apps = [{script: 'a.js',\n includeTax: 1}]", "brood start pm2.config.js`"},
+    {"ecosystem.yml", "apps:\n  include_path: x\n", "brood start ecosystem.yml`"},
     {"package.json", "{\"workspaces\": [\"apps/*\"], \"scripts\": {}}", "npm start"},
     {"x.conf", "\xEF\xBB\xBF[program:web]\r\n", "brood run x.conf`"},
     {"my app.py", "import x", "brood start \"my app.py\"`"},

@@ -46,13 +46,6 @@ mentions(const char *text, size_t len, const char *word)
 	return memmem(text, len, word, strlen(word)) != NULL;
 }
 
-static bool
-is_brood_conf(const char *text, size_t len)
-{
-	return has_line(text, len, "[app:") || has_line(text, len, "[master]") ||
-	       has_line(text, len, "include");
-}
-
 enum file_is
 filekind_guess(const char *path, const char *text, size_t len)
 {
@@ -71,10 +64,9 @@ filekind_guess(const char *path, const char *text, size_t len)
 		text += strlen(BOM);
 		len -= strlen(BOM);
 	}
-	/* In a script, "include" may begin the name of a property or a variable. */
-	if (ends_in_one_of(name, javascript) && strstr(name, "ecosystem"))
-		return FILE_IS_PM2;
-	if (is_brood_conf(text, len))
+	/* These mark a brood.conf. In JavaScript or YAML, "include" may begin any property's name. */
+	if (has_line(text, len, "[app:") || has_line(text, len, "[master]") ||
+	    (has_line(text, len, "include") && !ends_in_one_of(name, data)))
 		return FILE_IS_UNKNOWN;
 	if (has_line(text, len, "[program:") || has_line(text, len, "[supervisord]"))
 		return FILE_IS_SUPERVISORD;
