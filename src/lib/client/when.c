@@ -24,12 +24,13 @@ is_real_date(const struct tm *tm)
 	return date.tm_mday == tm->tm_mday;
 }
 
-/* Parses an offset from UTC, such as "+05:30". */
+/* Parses an offset from UTC, such as "+05:30" or "+0530". */
 static bool
 parse_offset(const char *text, int *ret_s)
 {
 	struct tm tm = {0};
-	const char *end = *text == '+' || *text == '-' ? strptime(text + 1, "%H:%M", &tm) : NULL;
+	const char *format = strchr(text, ':') ? "%H:%M" : "%H%M";
+	const char *end = *text == '+' || *text == '-' ? strptime(text + 1, format, &tm) : NULL;
 
 	if (!end || *end != '\0')
 		return false;
