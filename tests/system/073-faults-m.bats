@@ -204,6 +204,31 @@ END
 	stop_master
 }
 
+@test "a worker that has not reached exec is not ready because of the master's epoll set" {
+	local tracer
+
+	need strace
+	need_root # to attach to a process that is not a child
+	plain_build_only
+	write_conf << END
+[app:web]
+command = badworker
+workers = 1
+listen = unix:$T/web.sock
+ready = notify
+END
+	start_master
+	strace -f -o /dev/null -p "$MASTER" -e trace=prctl -e inject=prctl:delay_enter=600000000 2> "$T/attached" 3>&- &
+	tracer=$!
+	PIDS+=("$tracer")
+	retry_until 20 grep -qs attached "$T/attached"
+	sed -i 's/^command.*/command = sleep 1000/; s/^ready.*/ready_timeout = 4s/' "$CONF"
+	kill -HUP "$MASTER"
+	log_has '\(accept\)|cannot be probed|not ready within'
+	kill -KILL "$tracer"
+	run -1 logged 'ready after .*\(accept\)'
+}
+
 # Kills a master, and holds it where it still has its locks and sockets. TERM to UNDEAD lets it end.
 kill_slowly() {
 	spawn undead "$1"

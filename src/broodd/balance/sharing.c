@@ -17,6 +17,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
 #include "lib/linux/eventloop.h"
 
 #define PAUSE_MS 500
@@ -74,7 +75,7 @@ set_all(const struct worker *shown, const struct listener *ls)
 /* Returns true if no socket of the worker needs another look. A process that the master can't look at keeps
  * the mode of the key `nonblocking`. */
 static bool
-look(const struct worker *w)
+look(struct loop *l, const struct worker *w)
 {
 	const struct launch *la = w->generation->launch;
 	bool done = true;
@@ -85,7 +86,7 @@ look(const struct worker *w)
 
 		if (fd < 0 || (fcntl(fd, F_GETFL) & O_NONBLOCK) || fstat(fd, &st) != 0)
 			continue;
-		found = eventloop_has(w->pid, st.st_ino);
+		found = procs_is_before_exec(l, w->id) ? 0 : eventloop_has(w->pid, st.st_ino);
 		if (found == 1)
 			set_all(w, la->listeners[i]);
 		done = done && found != 0;
@@ -115,7 +116,7 @@ on_timer(uv_timer_t *timer)
 	for (const struct app *a = x->loop->core->apps; a; a = a->next) {
 		const struct worker *w = find_shown(a);
 
-		done = (!w || look(w)) && done;
+		done = (!w || look(x->loop, w)) && done;
 	}
 	if (!done && --x->looks > 0)
 		(void)uv_timer_start(
@@ -136,7 +137,7 @@ sharing_after_action(struct loop *l, const struct action *a)
 		return;
 	if (w->ready_us == 0)
 		w = app_find_reader(w->app, worker_home(w), w->seat);
-	if (!w || w->ready_us == 0 || look(w))
+	if (!w || w->ready_us == 0 || look(l, w))
 		return;
 	x->looks = LOOKS;
 	uv_update_time(&l->uv); /* timers count from the loop's cached time */

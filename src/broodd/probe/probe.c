@@ -662,7 +662,7 @@ watch(struct probe *p)
 		end(p); /* proc_close() follows */
 		return;
 	}
-	r = awaits_clients(aim.worker);
+	r = procs_is_before_exec(p->l, p->worker) ? 0 : awaits_clients(aim.worker);
 	if (r == 1)
 		finish(p, true, false, "waiting for connections");
 	else if (!is_to_be_watched(p, &aim))

@@ -109,6 +109,8 @@ load_sample(struct loop *l, const struct action *a)
 	len = len > 0 ? 1 + len : 1;
 	for (int i = 0; i < len && i <= PROCESSES_MAX; i++)
 		sample_process(pids[i], &ev);
+	if (procs_is_before_exec(l, a->worker))
+		len = 0; /* skips the descriptors */
 	if (w && ownport_is_possible(w))
 		sample_ports(pids, len, &ev);
 	for (int i = 0; i < len && i <= WRAPPERS_MAX; i++) {

@@ -136,6 +136,14 @@ procs_find(struct loop *l, worker_id worker)
 	return p;
 }
 
+bool
+procs_is_before_exec(struct loop *l, worker_id worker)
+{
+	const struct proc *p = procs_find(l, worker);
+
+	return p && p->status_fd >= 0;
+}
+
 static struct helper *
 find_helper(struct procs *ps, pid_t pid)
 {

@@ -102,6 +102,9 @@ void proc_close(struct proc *p);
 bool procs_is_worker(struct loop *l, pid_t pid);	/* a worker that is not reaped */
 bool procs_is_helper(struct loop *l, pid_t pid);
 struct proc *procs_find(struct loop *l, worker_id worker);
+/* Returns true between a worker's fork() and its execve(). Its descriptors are still the master's then,
+ * including the listening sockets and the epoll set, so they say nothing about the program. */
+bool procs_is_before_exec(struct loop *l, worker_id worker);
 struct proc *procs_find_pid(struct loop *l, pid_t pid); /* NULL once it is reaped */
 /* Sets the last words and the last output of o, each to NULL if there are none. s may be NULL. */
 void procs_quote_output(const struct output_source *s, struct obituary *o);
