@@ -43,6 +43,8 @@
 #	log_is_calm [REGEX]		no line of $LOG matches (default: warnings and errors), except those
 #					about a worker or a master that had to wait for the CPU
 #	expect_in_log REGEX		such lines are wanted here: teardown does not fail for them
+#	await_exec PID			until it has called execve(), or ended. With ready = delay:, a worker can
+#					be ready while it still has the master's directory, user and environment.
 #	load_runs PID			that tests/bench/load has begun: TERM ends it with a report
 #	fd_count PID			open descriptors of PID
 #	fds_at_most PID N		no more than N of them (a client that left is let go a turn later,
@@ -303,6 +305,19 @@ ended() {
 
 	{ read -r -d '' status < "/proc/$1/status"; } 2> /dev/null || true
 	[[ -z $status || $status == *$'\nState:\tZ'*$'\nThreads:\t1\n'* ]]
+}
+
+# The flag is PF_FORKNOEXEC. The command line is empty until execve() has set up the new environment.
+has_execed_or_ended() {
+	local stat fields
+
+	! ended "$1" || return 0
+	read -r stat < "/proc/$1/stat" && read -r -a fields <<< "${stat##*) }" &&
+		((!(fields[6] & 0x40))) && read -r -n 1 _ < "/proc/$1/cmdline"
+}
+
+await_exec() {
+	retry_until 20 has_execed_or_ended "$1"
 }
 
 get() {

@@ -748,6 +748,7 @@ web_log_is_complete() {
 
 @test "start takes a whole command in one argument" {
 	run -0 brood start "sleep 1000" --name api -l none --set ready=delay:10ms
+	await_exec "$(brood pid api)"
 	[ "$(tr '\0' ' ' < "/proc/$(brood pid api)/cmdline")" = "sleep 1000 " ]
 	run -0 brood start 'WORD=hello; echo $WORD && sleep 1000' --name bot -l none --set ready=delay:10ms
 	retry_until 20 logs_have bot hello

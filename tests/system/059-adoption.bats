@@ -439,6 +439,7 @@ ready = delay:1ms
 END
 	start_master
 	held=$(ctl pid job.0)
+	await_exec "$held"
 	spawn undead "$held"
 	undead=$SPAWNED
 	is_traced() { ! grep -q '^TracerPid:[[:space:]]0' "/proc/$held/status"; }

@@ -698,7 +698,7 @@ END
 }
 
 all_are_children() {
-	[ "$(pgrep -c -P "$MASTER" -x sleep)" = 60 ]
+	[ "$(pgrep -c -P "$MASTER" -x sleep)" = "${1:-60}" ]
 }
 
 @test "a master of many workers uses a fork server, and replaces one that is killed" {
@@ -720,9 +720,9 @@ END
 	run ! logged 'will fork workers itself'
 	kill -KILL "$deputy"
 	retry_until 20 test ! -e "/proc/$deputy"
-	kill -KILL "$(worker 58)"
-	log_has 'web\.58 .*killed by SIGKILL'
-	retry_until 20 all_are_children
+	# One replacement may get only low descriptors, which does not call for a fork server.
+	ctl scale web 80 --no-wait
+	retry_until 20 all_are_children 80
 	retry_until 20 pgrep -P "$MASTER" -f 'broodd: deputy'
 	run ! logged 'will fork workers itself'
 	stop_master

@@ -190,6 +190,7 @@ starts_with_only() {
 	starts_with_only +setuid,+setgid,+chown
 	log_has 'needs CAP_CHOWN and CAP_KILL to pass sockets to these workers and stop them; it lacks CAP_KILL'
 	retry_until 20 master_settled
+	await_exec "$(ctl pid web)"
 	kill -TERM "$MASTER"
 	log_has 'web.0 .*cannot be signaled: .*lacks CAP_KILL'
 	echo > "$T/end"

@@ -450,6 +450,7 @@ END
 	import Procfile
 	start_import
 	retry_until 20 answers
+	await_exec "$(ctl pid other.0)"
 	[ "$(ctl env other.0 | grep '^A=')" = "A=1" ]
 	stop_master
 }

@@ -37,6 +37,7 @@ has_variable() {
 	NAME=bot
 	RUNNER_TRACKING_ID=17 JENKINS_NODE_COOKIE=17 KEPT=1 flock deploy.lock \
 		brood start -a bot -l none --set ready=delay:50ms -- sleep 600
+	await_exec "$(pids bot)"
 	flock -n deploy.lock true
 	has_variable "$(pids bot)" KEPT
 	for pid in "$(ctl pid)" $(pgrep -P "$(ctl pid)"); do
@@ -115,6 +116,7 @@ END
 	NAME=bot
 	USER=root LOGNAME=root brood start -a bot -l none --set user=nobody --set ready=delay:50ms -- sleep 600
 	for _ in 1 2; do
+		await_exec "$(pids bot)"
 		# Root would need CAP_SYS_PTRACE to read this.
 		environment=$(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
 			cat "/proc/$(pids bot)/environ" | tr '\0' '\n')

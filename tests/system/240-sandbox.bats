@@ -102,7 +102,7 @@ signal.pause()' "$PORT" "$T/$1/socket"
 	chmod +x web/report
 	COMMAND="./report worker" two_apps "listen = 127.0.0.1:$PORT" "sandbox_connect = none" \
 		"release = ./report release" "probe = exec:./report probe" "probe_interval = 300ms" \
-		"probe_timeout = 1m" \
+		"probe_timeout = 1m" "stall_after = 10s" \
 		"orphans = keep" "stop_timeout = 400ms" "min_uptime = 10ms"
 	be_ordinary
 	start_master
@@ -123,7 +123,8 @@ signal.pause()' "$PORT" "$T/$1/socket"
 }
 
 all_confined() {
-	retry_until 30 test -e "$TMP/worker" -a -e "$TMP/probe"
+	# The worker never accepts, and a stalled worker is not checked until probe_timeout has passed.
+	retry_until 90 test -e "$TMP/worker" -a -e "$TMP/probe"
 	[ "$(cat "$TMP/release" "$TMP/worker" "$TMP/probe")" = \
 		$'ok EACCES EACCES\nok EACCES EACCES\nok EACCES ok' ]
 	rm "$TMP/release" "$TMP/worker" "$TMP/probe"
@@ -291,6 +292,7 @@ END
 	sed -i '/^\[app:other/a max_memory = 30M' "$CONF"
 	start_master
 	pid=$(ctl pid other.0)
+	await_exec "$pid"
 	tr '\0' '\n' < "/proc/$pid/environ" | grep -E '^(BROOD_(APP|CHANNEL_FD)|NOTIFY_SOCKET)=' > data/new
 	mv data/new data/other.env
 	retry_until 60 why_has max_memory

@@ -265,6 +265,7 @@ stop_unit() {
 	run -0 brood deploy
 	[[ $output == *"keep    db"*"pruning that release deletes"* ]]
 	reboot
+	await_exec "$(brood pid db)"
 	[ "$(readlink "/proc/$(brood pid db)/cwd")" = "$(realpath ../1)" ]
 	runs 2
 }

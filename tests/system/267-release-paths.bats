@@ -39,7 +39,9 @@ runs() {
 }
 
 works_in() {
-	[ "$(readlink "/proc/$(brood pid "$1.0")/cwd")" = "$SHOP/$2" ]
+	local pid
+
+	pid=$(brood pid "$1.0") && await_exec "$pid" && [ "$(readlink "/proc/$pid/cwd")" = "$SHOP/$2" ]
 }
 
 reboot() {
@@ -235,6 +237,7 @@ finishes_by_hand() {
 	SERVER='exit 1' release 3
 	run -1 brood deploy
 	pid=$(brood pid db.0)
+	await_exec "$pid"
 	rm -r releases/1
 	retry_until 30 grep -qx "$SHOP/releases/2" "$T/checks"
 	[ "$(brood pid db.0)" = "$pid" ]

@@ -25,6 +25,7 @@ apps() {
 variable() {
 	local all
 
+	await_exec "$(brood pid "$1.0")" || return
 	all=$(brood env "$1.0") || return
 	sed -n "s/^$2=//p" <<< "$all" | grep . || echo unset
 }
