@@ -140,6 +140,20 @@ has_filter() {
 	ask
 }
 
+@test "a reload stops a job first if its side port cannot be shared" {
+	cat > job.py <<- END
+		import os, socket, time
+		s = socket.socket()
+		s.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo")
+		s.bind(("127.0.0.1", $PORT))
+		s.listen()
+		os.write(9, b"\n")
+		time.sleep(600)
+	END
+	start_web -l none --set handover=beside --set ready=fd:9 -- python3 job.py
+	ctl reload
+}
+
 @test "a side port does not make a job ready while it is still loading" {
 	local command old
 

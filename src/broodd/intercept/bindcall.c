@@ -495,12 +495,22 @@ warn_of_migration_port(const struct inquiry *q)
 		    (unsigned)q->asked.port);
 }
 
+/* Returns true if a job's next worker would start beside this one, and fail to get the port. */
+static bool
+blocks_next_worker(const struct inquiry *q)
+{
+	const struct conf_app *app = q->la->app;
+
+	return q->binding->obstacle && requirement_ignores_ports(app) &&
+	       app->handover == HANDOVER_BESIDE && q->w->ready_us == 0;
+}
+
 static void
 listen_unshared(const struct inquiry *q, struct bindcall_answer *ret)
 {
 	const struct log_who who = who_of(q);
 
-	if (is_extra_port(q))
+	if (is_extra_port(q) && !blocks_next_worker(q))
 		return;
 	ret->address = ADDRESS_UNSHARED;
 	if (q->binding->obstacle && !q->w->app->ever_ready && should_warn(q))
