@@ -283,6 +283,31 @@ survives_early_commands() {
 	wait "$rollback"
 }
 
+@test "an apply during a rollback at boot does not bring the linked release back" {
+	local rollback
+
+	mkdir -p releases/{1,2}
+	ln -s releases/1 current
+	printf '%s\n' '[app:web]' "command = $T/volume/web" "directory = $T/current" 'workers = 1' \
+		'ready = http:/' 'ready_timeout = 1h' > brood.conf
+	brood deploy
+	ln -sfn releases/2 current
+	brood deploy
+	brood enable
+	brood shutdown
+	rm health
+	boot
+	retry_until 60 web_is_down booting
+	spawn brood rollback
+	rollback=$SPAWNED
+	retry_until 60 eval "brood status --json | json_holds '.apps[0].rollout == \"forward\"'"
+	brood apply --no-wait
+	touch health
+	wait "$rollback"
+	brood scale web 1 # queues behind the apply
+	[ "/proc/$(brood pid web)/cwd" -ef releases/1 ]
+}
+
 @test "a rollback ends the retries of a release command" {
 	local app
 

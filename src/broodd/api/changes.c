@@ -172,8 +172,12 @@ plan_retries(struct changes *c, const struct core *core)
 		if (c->items[i].kind != CHANGE_KEEP && !c->items[i].has_failed)
 			return;
 	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
-		if (item->kind != CHANGE_KEEP || !down_is_retried(core_find_app(core, item->app)))
+		const struct app *a = core_find_app(core, item->app);
+
+		if (item->kind != CHANGE_KEEP || !down_is_retried(a))
 			continue;
+		if (app_is_migration(a) && is_being_changed(a))
+			continue; /* a rollback is ending its retries */
 		item->kind = CHANGE_START;
 		item->is_retry = true;
 		str_reset(&item->why);

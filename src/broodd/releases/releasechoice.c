@@ -429,6 +429,40 @@ find_skipped(const struct memory *m, struct changes *changes)
 	}
 }
 
+/* Returns true if a rollback is taking the app away from the code and settings that are on disk. That release
+ * counts as served, and so not as rejected, until the rollback has ended. */
+static bool
+is_being_rolled_back(const struct memory *m, const struct conf *conf, const struct conf_app *app)
+{
+	const struct app *a = core_find_app(m->core, app->name);
+	const struct op *op = a && a->served ? a->ops : NULL;
+	struct release *now;
+	bool is_same;
+
+	while (op && !op->step.undoes)
+		op = op->next;
+	if (!op || !op->target || op->target->release.code == a->served->release.code)
+		return false;
+	now = find_on_disk(m, conf, app, launch_get_release(a->served->launch));
+	is_same = now && now->id.number == a->served->release.number;
+	release_unref(now);
+	return is_same;
+}
+
+static void
+keep_rollbacks(const struct memory *m, struct changes *changes)
+{
+	for (size_t i = 0; i < changes->conf->apps_len; i++) {
+		struct app_change *item = &changes->items[i];
+
+		if (!is_being_rolled_back(m, changes->conf, changes->conf->apps[i]))
+			continue;
+		item->kind = CHANGE_KEEP;
+		str_reset(&item->why);
+		str_add(&item->why, "a rollback is in progress");
+	}
+}
+
 void
 release_add_changes(struct loop *l, bool is_automatic, struct changes *changes)
 {
@@ -457,6 +491,8 @@ release_add_changes(struct loop *l, bool is_automatic, struct changes *changes)
 		}
 		release_unref(now);
 	}
+	if (is_automatic)
+		keep_rollbacks(&m, changes);
 }
 
 void
