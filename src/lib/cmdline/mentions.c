@@ -133,18 +133,48 @@ search_env_file(struct search *s, const char *word)
 	return true;
 }
 
+/* Searches the files that match PREFIX*SUFFIX. Only the prefix may have a directory. */
+static void
+search_matching_files(struct search *s, const char *prefix, const char *suffix)
+{
+	const char *slash = strrchr(prefix, '/'), *start = slash ? slash + 1 : prefix;
+	int len = (int)(start - prefix);
+	char path[PATH_MAX];
+	struct path_search p = {.name = path, .list = "", .base = s->directory};
+	DIR *dir;
+
+	if (snprintf(path, sizeof(path), "%.*s.", len, prefix) >= (int)sizeof(path) ||
+	    !locate(s, &p, S_IFDIR) || !(dir = opendir(p.path)))
+		return;
+	for (const struct dirent *entry; (entry = readdir(dir));) {
+		const char *name = entry->d_name;
+
+		if (word_begins(name, start) && word_ends(name, suffix) &&
+		    !word_ends(name, ".example") &&
+		    snprintf(path, sizeof(path), "%.*s%s", len, prefix, name) < (int)sizeof(path))
+			(void)search_env_file(s, path);
+	}
+	(void)closedir(dir);
+}
+
 /* dotenvx chooses among the .env* files by its options and by the keys in its environment. */
 static void
 search_dotenv_files(struct search *s)
 {
-	DIR *dir = opendir(s->directory);
+	search_matching_files(s, ".env", "");
+}
 
-	if (!dir)
-		return;
-	for (const struct dirent *entry; (entry = readdir(dir));)
-		if (word_begins(entry->d_name, ".env") && !word_ends(entry->d_name, ".example"))
-			(void)search_env_file(s, entry->d_name);
-	(void)closedir(dir);
+/* Searches the files that a name such as config/$STAGE.env may stand for. */
+static void
+search_computed_name(struct search *s, const char *word)
+{
+	const char *variable = word + strcspn(word, "$"), *extension = strrchr(variable, '.');
+	char prefix[PATH_MAX];
+
+	(void)snprintf(prefix, sizeof(prefix), "%.*s", (int)(variable - word), word);
+	search_dotenv_files(s);
+	if (*prefix || extension)
+		search_matching_files(s, prefix, extension ? extension : "");
 }
 
 /* An npm script may create the file first, or run in a workspace, so a missing file proves nothing there. */
@@ -155,8 +185,8 @@ follow_env_option(struct search *s, const char *word, bool is_optional)
 		return;
 	if (!s->in_npm_script)
 		s->found |= !is_optional || strchr(word, '$');
-	else if (strchr(word, '$') || word_ends(word, ".")) /* .env."$STAGE" ends at the quote */
-		search_dotenv_files(s);
+	else if (strchr(word, '$') || word_ends(word, ".") || word_ends(word, "/"))
+		search_computed_name(s, word); /* .env."$STAGE" ends at the quote */
 }
 
 static void

@@ -21,7 +21,8 @@ struct mentions_command {
  * or in an environment file of Node.js or dotenvx. Comments, and assignments that keep the old value,
  * do not count. A script or file that cannot be read does, and so does a lack of memory. The shell's
  * syntax is not parsed, so the search follows only paths that are spelled out. In an npm script, a
- * missing environment file does not count, and the .env* files are searched if its name has a variable. */
+ * missing environment file does not count. If its name has a variable, the .env* files are searched, and
+ * so are those that may match. */
 bool mentions_variable(const struct mentions_command *command, const char *name);
 
 #endif
