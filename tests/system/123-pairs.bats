@@ -75,6 +75,39 @@ sockets_are() {
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+# Without an earlier sample, a slow response looks like a stream for a second, which outlasts this client's pauses.
+# Without pidfd_getfd(), the master cannot close the connection instead.
+@test "a keep-alive client does not hold a draining worker whose socket is back in service" {
+	need python3
+	mkdir "$T/bin"
+	printf '#!/bin/sh\nexec confine container %s "$@"\n' "$(command -v broodd)" > "$T/bin/broodd"
+	chmod +x "$T/bin/broodd"
+	COMMAND="env SERVICE_MS=200 $TOOLS_DIR/unaware" web_conf 1 'max_generations = 3'
+	sed -i 's/^stop_timeout.*/stop_timeout = 1h/' "$CONF"
+	PATH=$T/bin:$PATH start_master
+	retry_until 20 app_is .ready 1
+	old=$(worker 0)
+	spawn python3 -c "
+import os, socket, time
+s = socket.create_connection(('127.0.0.1', $PORT))
+s.sendall(b'GET / HTTP/1.1\r\n')
+open('$T/connected', 'w').close()
+while not os.path.exists('$T/reloaded'):
+    time.sleep(0.05)
+s.sendall(b'\r\n')
+while s.recv(4096):
+    time.sleep(0.5)
+    s.sendall(b'GET / HTTP/1.1\r\n\r\n')"
+	retry_until 20 test -e "$T/connected"
+	ctl reload web
+	ctl reload web
+	sockets_are 0.0
+	run ! ended "$old"
+	touch "$T/reloaded"
+	retry_until 60 ended "$old"
+	stop_master
+}
+
 @test "the neighbour serves the socket of a worker that has died" {
 	web_conf 2 "crash_burst = 0
 restart_delay = 1h
