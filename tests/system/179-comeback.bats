@@ -222,6 +222,17 @@ survives_early_commands() {
 	brood status
 }
 
+@test "a restart interrupts a migration whose first attempt at boot hangs" {
+	deploy_web 'after = migrate' '[app:migrate]' 'restart = never' \
+		"command = sh -c '! rm $T/hang || exec sleep 600'"
+	brood shutdown
+	touch hang
+	boot
+	retry_until 60 test ! -e hang
+	brood restart migrate --timeout 60s
+	retry_until 60 serves web
+}
+
 @test "a failed start leaves the settings of a dependency as they were" {
 	deploy_web '[app:front]' 'command = badworker --no-listen' 'workers = 1' 'after = web'
 	boot_without_database

@@ -174,10 +174,17 @@ retry_keeps_generation(const struct app *a, const struct op *op)
 	                                   a->generation->released && is_repetition(a, op));
 }
 
+/* Until something has failed, a boot is no outage, so a restart stops a migration as at any other time. */
+static bool
+interrupts_migration(const struct app *a, const struct op *op)
+{
+	return op->kind == OP_RESTART && is_migrating(a) && down_state_of(a) == DOWN_BOOTING;
+}
+
 void
 retry_explain_wait(struct app *a, const struct op *op)
 {
-	if (!a->retry.generation || !op->asked || !makes_attempt(op))
+	if (!a->retry.generation || !op->asked || !makes_attempt(op) || interrupts_migration(a, op))
 		return;
 	if (is_migrating(a))
 		note_app(a, NOTE_ORDER_WAITING, false,
@@ -193,7 +200,8 @@ retry_explain_wait(struct app *a, const struct op *op)
 bool
 retry_awaits_migration(const struct app *a, const struct op *op)
 {
-	return a->retry.generation && makes_attempt(op) && is_migrating(a) && !joins_attempt(a, op);
+	return a->retry.generation && makes_attempt(op) && is_migrating(a) &&
+	       !joins_attempt(a, op) && !interrupts_migration(a, op);
 }
 
 const struct op *
