@@ -179,9 +179,12 @@ await_apps(struct sim *s, bool is_up[APPS_MAX])
 
 /* During the outage, the master may be replaced, and the operator types commands, some in quick succession. */
 static void
-endure_outage(struct sim *s)
+endure_outage(struct sim *s, bool is_boot)
 {
-	run_until(s, s->now + (2 + rnd(s, 20)) * SEC);
+	unsigned pause = rnd(s, 20);
+
+	/* A command may also meet a boot's first attempt, before anything has failed. */
+	run_until(s, s->now + (is_boot && pause < 5 ? pause * 10 * MS : (2 + pause) * SEC));
 	for (unsigned n = rnd(s, 5); n > 0 && !s->ended && !s->wrong; n--) {
 		if (chance(s, 20))
 			succeed(s, s->rng, chance(s, 50));
@@ -214,7 +217,7 @@ live_through_outages(struct sim *s, enum boot boot, bool served[APPS_MAX])
 		may_exit = !s->answered[s->asked % REQUESTS_MAX];
 		begin_outage(s);
 	}
-	endure_outage(s);
+	endure_outage(s, boot != BOOT_NONE);
 	await_apps(s, is_up);
 	if (may_exit && s->ended && s->exit_code != 0)
 		return;
