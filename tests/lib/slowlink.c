@@ -27,6 +27,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -241,6 +242,8 @@ main(int argc, char **argv)
 		perror(argv[optind]);
 		_exit(127);
 	}
+	/* Above the load generator: a link that gets less CPU than its senders backs up for minutes. */
+	(void)setpriority(PRIO_PROCESS, 0, -15);
 	mirror(tun, child, &status);
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
