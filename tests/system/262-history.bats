@@ -238,6 +238,14 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	run -1 grep opensesame "$(history_file)"
 }
 
+@test "a malformed --set stays out of the history" {
+	brood start -a job -n 1 -l none --set ready=delay:1ms -- sleep 600
+	run_failing brood reload job --set 'release = ./migrate opensesame'
+	[[ $output == *opensesame* && $(last .cause) == "--set expects KEY=VALUE" ]]
+	run_failing brood reload job --set $'release=./migrate opensesame\xe4'
+	[[ $(last .cause) == *"release: not valid UTF-8"* ]]
+}
+
 # check SHELL: gives the current release a check that prints a secret and then runs SHELL
 check() {
 	printf '#!/bin/sh\necho "db: opensesame"\n%s\n' "$1" > current/check

@@ -175,6 +175,14 @@ add_unseen(struct str *out, const struct str *entries, struct words *seen)
 	out->failed |= str_failed(entries) || l.failed || seen->failed;
 }
 
+static int
+refuse_syntax(struct err *e, const char *expected, const char *given)
+{
+	(void)err_set(e, -EINVAL, "%s", expected);
+	err_add_hint(e, ", not \"%s\"", given);
+	return -EINVAL;
+}
+
 /* The parts of a text while it is edited. */
 struct parts {
 	struct str head; /* all but [env:] */
@@ -196,7 +204,7 @@ add_given(struct str *out, const char *const *variables, struct err *e)
 		const char *entry = variables[n];
 
 		if (!strchr(entry, '='))
-			return err_set(e, -EINVAL, "-e expects NAME=VALUE, not \"%s\"", entry);
+			return refuse_syntax(e, "-e expects NAME=VALUE", entry);
 		if (!add_variable(out, entry))
 			return err_set(e, -EINVAL,
 			    "-e \"%.*s\": the name is not valid, or the value is over 64 KiB",
@@ -245,7 +253,7 @@ check_setting(const char *setting, bool is_new, struct err *e)
 	size_t len = strspn(key, "abcdefghijklmnopqrstuvwxyz_");
 
 	if (len == 0 || key[len] != '=')
-		return err_set(e, -EINVAL, "--set expects KEY=VALUE, not \"%s\"", setting);
+		return refuse_syntax(e, "--set expects KEY=VALUE", setting);
 	if (strpbrk(setting, "\r\n"))
 		return err_set(e, -EINVAL, "--set %.*s: the value has a line break",
 		    (int)strcspn(setting, "="), setting);

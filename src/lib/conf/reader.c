@@ -45,6 +45,17 @@ struct line {
 	struct place at;
 };
 
+/* Returns how much of a generated line a message may quote: its key, since the value may be a secret. */
+static int
+key_length(const struct line *line)
+{
+	int len = 0;
+
+	while ((size_t)len < line->len && len < 200 && !strchr(" =", line->text[len]))
+		len++;
+	return len;
+}
+
 /* Bytes that no line may have; true when there are none. */
 static bool
 check_bytes(struct load *l, const struct line *line)
@@ -65,7 +76,7 @@ check_bytes(struct load *l, const struct line *line)
 				load_error(l, &at,
 				    "%.*s: not valid UTF-8; only command arguments may contain "
 				    "other bytes, not keys or the working directory",
-				    (int)(line->len < 200 ? line->len : 200), line->text);
+				    key_length(line), line->text);
 			else
 				load_error(l, &at,
 				    "byte 0x%02x is not valid UTF-8; save the file as UTF-8",
