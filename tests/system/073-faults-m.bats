@@ -225,6 +225,7 @@ END
 	sed -i 's/^command.*/command = sleep 1000/; s/^ready.*/ready_timeout = 4s/' "$CONF"
 	kill -HUP "$MASTER"
 	log_has '\(accept\)|cannot be probed|not ready within'
+	run -1 pgrep -P "$MASTER" -x sleep
 	kill -KILL "$tracer"
 	run -1 logged 'ready after .*\(accept\)'
 }

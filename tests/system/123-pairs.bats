@@ -99,6 +99,7 @@ while s.recv(4096):
     time.sleep(0.5)
     s.sendall(b'GET / HTTP/1.1\r\n\r\n')"
 	retry_until 20 test -e "$T/connected"
+	retry_until 20 is_asked
 	ctl reload web
 	ctl reload web
 	sockets_are 0.0
