@@ -38,7 +38,7 @@ int cmd_env(const struct cli *cli, struct target *t);
 int cmd_exec(const struct cli *cli, struct target *t);
 int cmd_attach(const struct cli *cli, struct target *t);
 
-/* explain.c */
+/* why.c, describe.c */
 int cmd_why(const struct cli *cli, struct target *t);
 int cmd_describe(const struct cli *cli, struct target *t);
 

@@ -1,159 +1,34 @@
 /*
- * explain: `why` and `describe`: the state of things in sentences, for somebody who was woken up
- * by it. Facts come from the master; what they mean and what to do next is said here.
+ * explain: queries the master about one app, and prints its exit records.
  */
+#include "brood/commands/explain.h"
+
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "brood/lastwords.h"
-#include "lib/util/units.h"
-#include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/lastwords.h"
 #include "brood/resolve.h"
-#include "lib/client/diagnosis.h"
-#include "lib/client/findings.h"
-#include "lib/util/lineiter.h"
-#include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
-#include "brood/table.h"
 #include "lib/client/target.h"
 #include "lib/client/when.h"
-#include "lib/linux/landlock.h"
-#include "lib/util/quote.h"
-#include "lib/conf/conftext.h"
 #include "lib/proto/printable.h"
+#include "lib/util/words.h"
 
-#define QUERY_MS 10000
-#define EVENTS_LINES \
-	500 /* of the latest events, to find why the master refused a worker its address */
-
-#define SLOTS_SHOWN  4 /* by `why` without --verbose */
-#define DEATH_PREFIX "  | "
-
-static void
-heading(const struct cli *cli, const char *text)
+void
+explain_print_heading(const struct cli *cli, const char *text)
 {
 	printf("\n%s%s%s\n", term_on(cli->term.color, TINT_BOLD), text, term_off(cli->term.color));
 }
 
-static const char *
-state_of(const json_t *slot)
-{
-	const char *state = text_of(slot, "state");
-
-	if (overview_is_stalled(json_object_get(slot, "worker")))
-		return "stalled";
-	if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
-		return "drained";
-	return state;
-}
-
-static bool
-is_serving(const json_t *slot)
-{
-	return strcmp(state_of(slot), "serving") == 0 || strcmp(state_of(slot), "parked") == 0;
-}
-
-static void
-add_state_phrase(struct str *out, bool color, const char *state)
-{
-	bool is_past = strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0;
-	const char *label = strcmp(state, "backoff") == 0   ? "waiting to restart"
-	                    : strcmp(state, "resting") == 0 ? "not running"
-	                                                    : term_state_label(state);
-
-	str_add(out, is_past ? " has " : " is ");
-	term_add(out, color, term_state_tint(state), label);
-}
-
-/* Prints "web.0 is ready (up 12s, pid 812, 1 restart)". Returns the number of rows. */
-static size_t
-print_state(const struct cli *cli, const char *app, const json_t *slot, bool with_reason)
-{
-	const struct term *t = &cli->term;
-	const json_t *worker = json_object_get(slot, "worker");
-	json_int_t restarts = number_of(slot, "restarts"), stalls = number_of(slot, "stalls");
-	bool stalled = strcmp(state_of(slot), "stalled") == 0;
-	const char *reason = text_of(stalled ? worker : slot, "reason");
-	struct str line = {0}, text = {0};
-	char buf[32];
-
-	str_addf(&text, "%s.%lld", app, (long long)number_of(slot, "slot"));
-	term_add(&line, t->color, TINT_BOLD, str_text(&text));
-	add_state_phrase(&line, t->color, state_of(slot));
-	str_reset(&text);
-	/* A slot keeps its state while one worker replaces another, so since_ms is not their age. */
-	if (number_of(worker, "pid") > 0)
-		str_addf(&text, ", up %s, pid %lld", age_text(number_of(worker, "uptime_ms"), buf),
-		    (long long)number_of(worker, "pid"));
-	else
-		str_addf(&text, ", for %s", age_text(number_of(slot, "since_ms"), buf));
-	if (number_of(worker, "pid") > 0 && cli->verbose)
-		str_addf(&text, ", generation %lld", (long long)number_of(worker, "generation"));
-	if (cli_has_other_number(slot, worker))
-		str_addf(&text, ", a former spare that logs as %s.%lld", app,
-		    (long long)number_of(worker, "number"));
-	if (restarts > 0)
-		str_addf(&text, ", %lld restart%s", (long long)restarts, restarts == 1 ? "" : "s");
-	/* Most stalls last a few milliseconds, which is normal on a busy machine. */
-	if (stalls > 0 && cli->verbose)
-		str_addf(&text, ", too busy for new connections %lld time%s", (long long)stalls,
-		    stalls == 1 ? "" : "s");
-	if (text.len > 0) {
-		str_add(&line, " (");
-		term_add(&line, false, TINT_NONE, str_text(&text) + strlen(", "));
-		str_add(&line, ")");
-	}
-	if (with_reason && *reason) {
-		str_add(&line, ": ");
-		term_add(&line, false, TINT_NONE, reason);
-	}
-	str_free(&text);
-	return term_print_line(t, &line, "  ");
-}
-
-/* Returns true if the worker ended as it was told to, and the master did not have to force it. */
-static bool
-is_intended(const json_t *o)
+bool
+explain_is_intended(const json_t *o)
 {
 	static const char *const forced[] = {"ABRT", "KILL", "SIGABRT", "SIGKILL", NULL};
 
 	return json_is_true(json_object_get(o, "expected")) &&
 	       !word_is(text_of(o, "signal"), forced);
-}
-
-/* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */
-static bool
-on_event(void *arg, const char *method, const json_t *params)
-{
-	static const char *const names[] = {"listen_failed", "sandbox_denied", NULL};
-	json_t *refusals = arg;
-	char pid[24];
-
-	if (strcmp(method, "event") == 0 && word_is(text_of(params, "event"), names)) {
-		(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(params, "pid"));
-		(void)json_object_set_new(refusals, pid, json_deep_copy(params));
-	}
-	return true;
-}
-
-/* Returns an object with the event in which the master or the sandbox refused something, by the process id of the worker. A
- * program often ends then, and its exit code says nothing. The object is empty if the master does not tell. */
-static json_t *
-find_refusals(const struct cli *cli, struct target *t, const char *app)
-{
-	json_t *refusals = json_object(),
-	       *params = json_pack("{s:s, s:i}", "app", app, "lines", EVENTS_LINES);
-	struct failure ignored = {0};
-
-	client_on_notification(t->instance.client, on_event, refusals);
-	json_decref(client_call(
-	    t->instance.client, "events", params, cli_deadline_us(cli, QUERY_MS), &ignored));
-	client_on_notification(t->instance.client, NULL, NULL);
-	failure_done(&ignored);
-	return refusals;
 }
 
 /* Appends "cause: probe (no answer within 2s)". */
@@ -163,7 +38,7 @@ add_cause(struct str *out, const struct cli *cli, const json_t *o)
 	static const char *const obvious[] = {"exit", "signal", "none", NULL};
 	const char *cause = text_of(o, "cause");
 	const char *reason = text_of(o, *text_of(o, "reason") ? "reason" : "text");
-	enum tint tint = is_intended(o) ? TINT_NONE : TINT_BAD;
+	enum tint tint = explain_is_intended(o) ? TINT_NONE : TINT_BAD;
 	bool is_named = !word_is(cause, obvious);
 	char memory[32];
 
@@ -179,15 +54,13 @@ add_cause(struct str *out, const struct cli *cli, const json_t *o)
 	units_format_size(
 	    (uint64_t)number_of(o, "max_rss_bytes") >> 20 << 20, memory, sizeof(memory));
 	str_addf(out, "%s; used %.1f s of CPU and %s of memory",
-	    is_intended(o) ? ", as intended" : "",
+	    explain_is_intended(o) ? ", as intended" : "",
 	    (double)(number_of(o, "user_ms") + number_of(o, "system_ms")) / 1000, memory);
 }
 
-/* Prints how a worker ended. rows_used: what other output needs of the screen, so that the last words
- * are shortened to fit; 0: print them in full. */
-static void
-print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app, const json_t *o,
-    size_t rows_used)
+void
+explain_print_exit(const struct cli *cli, const json_t *refusals, const json_t *app,
+    const json_t *o, size_t rows_used)
 {
 	const struct term *t = &cli->term;
 	bool expected = json_is_true(json_object_get(o, "expected"));
@@ -201,10 +74,10 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app,
 	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 	when_format(text_of(o, "time"), clock, sizeof(clock));
 	(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(o, "pid"));
-	rows_used += term_printf(t, "  ", "%s.%lld %s %s (%s), %s after starting%s",
-	    text_of(o, "app"), (long long)number_of(o, "slot"), expected ? "exited" : "crashed",
-	    ago, clock, age_text(number_of(o, "uptime_ms"), buf),
-	    lacks_readiness ? ", never ready" : "");
+	rows_used +=
+	    term_printf(t, "  ", "%s.%lld %s %s (%s), %s after starting%s", text_of(o, "app"),
+	        (long long)number_of(o, "slot"), expected ? "exited" : "crashed", ago, clock,
+	        age_text(number_of(o, "uptime_ms"), buf), lacks_readiness ? ", never ready" : "");
 	if (cli->verbose)
 		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));
 	add_cause(&line, cli, o);
@@ -218,8 +91,8 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app,
 		    text_of(refusal, "text"));
 	if (!*text_of(o, "last_words") && !expected)
 		printf("  it wrote nothing to its standard error\n");
-	lastwords_add_both(&line, text_of(o, "last_words"), text_of(o, "last_output"), DEATH_PREFIX,
-	    t->live ? t->width : 0,
+	lastwords_add_both(&line, text_of(o, "last_words"), text_of(o, "last_output"),
+	    EXPLAIN_QUOTE, t->live ? t->width : 0,
 	    !shortens               ? 0
 	    : t->height > rows_used ? t->height - (unsigned)rows_used
 	                            : 1);
@@ -227,8 +100,8 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app,
 	str_free(&line);
 }
 
-static void
-print_obituaries(const struct cli *cli, const json_t *refusals, const json_t *app,
+void
+explain_print_exits(const struct cli *cli, const json_t *refusals, const json_t *app,
     const json_t *list, const char *title)
 {
 	size_t i;
@@ -236,505 +109,11 @@ print_obituaries(const struct cli *cli, const json_t *refusals, const json_t *ap
 
 	if (json_array_size(list) == 0)
 		return;
-	heading(cli, title);
+	explain_print_heading(cli, title);
 	json_array_foreach(list, i, o)
 	{
-		print_obituary(cli, refusals, app, o, 0);
+		explain_print_exit(cli, refusals, app, o, 0);
 	}
-}
-
-/* Appends what happens next to a job, or to a slot that is waiting for something other than its worker.
- * Returns false if the slot is neither. */
-static bool
-add_wait(struct str *out, const json_t *why, const char *state)
-{
-	const char *app = text_of(why, "app"), *first = text_of(why, "waits_for");
-	bool is_resting = strcmp(state, "resting") == 0, has_run = *text_of(why, "next_run");
-	char next[32];
-
-	when_format(text_of(why, has_run ? "next_run" : "next_restart"), next, sizeof(next));
-	if (has_run && strcmp(state, "serving") == 0)
-		str_addf(out, "The job is running. Its next scheduled run is at %s.", next);
-	else if (!is_resting && strcmp(state, "exited") != 0 && strcmp(state, "failed") != 0)
-		return false;
-	else if (is_resting && json_is_true(json_object_get(why, "releasing")))
-		str_add(out, "It starts when its `release` command has finished.");
-	else if (is_resting && *first)
-		str_addf(out, "It starts when %s is ready or done (see `after`).", first);
-	else if (has_run)
-		str_addf(out, "It runs next at %s. `brood run-now %s` runs it now.", next, app);
-	else if (!is_resting && *text_of(why, "next_restart"))
-		str_addf(out,
-		    "It starts again at %s (`restart_at`). `brood restart %s` starts it now.", next,
-		    app);
-	else
-		return false;
-	return true;
-}
-
-static void
-add_start_outlook(struct str *out, const json_t *slot)
-{
-	char left[32];
-
-	(void)age_text(number_of(slot, "next_ms"), left);
-	if (!json_is_integer(json_object_get(slot, "next_ms")))
-		str_add(out, "brood is waiting for the worker to become ready.");
-	else if (number_of(json_object_get(slot, "worker"), "pid") == 0)
-		str_addf(out, "brood will try to start the worker again in %s.", left);
-	else if (json_is_true(json_object_get(slot, "ready_then")))
-		str_addf(out, "If it keeps running, the worker will be ready within %s.", left);
-	else
-		str_addf(out, "The worker has %s left to become ready.", left);
-}
-
-/* Appends, escaped, what happens next to a slot and what the user can do. */
-static void
-add_outlook(struct str *out, const json_t *why, const json_t *slot)
-{
-	const char *state = text_of(slot, "state"), *app = text_of(why, "app");
-	const json_t *next = json_object_get(slot, "next");
-	bool is_drained = json_is_true(json_object_get(slot, "drained"));
-	long long number = number_of(slot, "slot");
-	struct str s = {0};
-	char buf[32];
-
-	if (!is_drained && add_wait(&s, why, state))
-		;
-	else if (strcmp(state, "backoff") == 0)
-		str_addf(
-		    &s, "A new worker starts in %s.", age_text(number_of(slot, "next_ms"), buf));
-	else if (strcmp(state, "failed") == 0)
-		str_addf(
-		    &s, "The master has given up. Fix the cause, then run `brood reload %s`.", app);
-	else if (strcmp(state, "exited") == 0)
-		str_addf(&s,
-		    "The `restart` setting leaves it stopped. `brood restart %s` starts it again.",
-		    app);
-	else if (is_drained)
-		str_addf(&s, "It stays out of service until you run `brood resume %s.%lld`.", app,
-		    number);
-	else if (strcmp(state, "resting") == 0 && json_object_get(why, "failed_release_command") &&
-	         json_is_integer(json_object_get(slot, "next_ms")))
-		str_addf(&s, "The `release` command runs again in %s.",
-		    age_text(number_of(slot, "next_ms"), buf));
-	else if (strcmp(state, "resting") == 0)
-		str_addf(&s,
-		    "It stays stopped until you run `brood start %s` or `brood scale %s N`.", app,
-		    app);
-	else if (strcmp(state, "sleeping") == 0)
-		str_addf(&s, "The next connection wakes it, and so does `brood start %s`.", app);
-	else if (strcmp(state, "starting") == 0)
-		add_start_outlook(&s, slot);
-	else if (strcmp(state, "parked") == 0)
-		str_add(&s, "It will replace the next worker that dies.");
-	else if (json_is_object(next))
-		str_addf(&s, "Pid %lld takes over once it is ready.",
-		    (long long)number_of(next, "pid"));
-	else if (strcmp(state_of(slot), "stalled") == 0)
-		str_addf(&s,
-		    "It gets no new connections until it responds again. `brood kill %s.%lld KILL` "
-		    "replaces it now; set `watchdog` to automate that.",
-		    app, number);
-	term_add(out, false, TINT_NONE, str_text(&s));
-	str_free(&s);
-}
-
-static void
-print_history(const struct cli *cli, const json_t *history)
-{
-	static const struct column columns[] = {{"  WHEN", true, false}, {"PID", true, false},
-	    {"GEN", true, false}, {"WHAT", false, false}, {"FROM", false, false},
-	    {"TO", false, false}, {"CAUSE", false, false}, {"REASON", false, true}};
-	static const char *const spare[] = {"FROM", "GEN", "CAUSE", NULL};
-	struct table *tb;
-	const json_t *h;
-	size_t i;
-	char buf[32];
-
-	if (json_array_size(history) == 0)
-		return;
-	heading(cli, "History");
-	tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(columns[0]));
-	table_set_spare(tb, spare);
-	json_array_foreach(history, i, h)
-	{
-		const char *cause = text_of(h, "cause");
-		table_add_row(tb);
-		table_addf(tb, "  %s ago", age_text(number_of(h, "at_ms_ago"), buf));
-		table_add_number(tb, number_of(h, "pid") > 0, number_of(h, "pid"));
-		table_add_number(tb, number_of(h, "generation") > 0, number_of(h, "generation"));
-		table_add(tb, text_of(h, "what"));
-		table_add(tb, term_state_label(text_of(h, "from")));
-		table_add_tinted(
-		    tb, term_state_tint(text_of(h, "to")), term_state_label(text_of(h, "to")));
-		table_add(tb, strcmp(cause, "none") == 0 ? "" : cause);
-		table_add(tb, text_of(h, "reason"));
-	}
-	table_print(tb);
-}
-
-/* Prints the stack of the worker's current or latest long stall. Returns the number of rows. */
-static size_t
-print_last_stall(const struct cli *cli, const char *app, const json_t *slot)
-{
-	const json_t *stall = json_object_get(slot, "last_stall");
-	const struct term *t = &cli->term;
-	struct str stack = {0};
-	size_t rows = 1;
-	char buf[32];
-
-	if (!json_is_object(stall))
-		return 0;
-	(void)putchar('\n');
-	rows += term_printf(t, "  ", "%s.%lld got stuck %s ago%s%s", app,
-	    (long long)number_of(slot, "slot"), age_text(number_of(stall, "at_ms_ago"), buf),
-	    *text_of(stall, "blocked_in") ? " in " : "", text_of(stall, "blocked_in"));
-	lastwords_add(&stack, text_of(stall, "stack"), DEATH_PREFIX, t->live ? t->width : 0, 0);
-	for (size_t i = 0; i < stack.len; i++)
-		rows += stack.data[i] == '\n';
-	(void)fputs(str_text(&stack), stdout);
-	str_free(&stack);
-	return rows;
-}
-
-static bool
-has_stall(const json_t *slot)
-{
-	return json_is_object(json_object_get(slot, "last_stall"));
-}
-
-static void
-explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, const json_t *slot)
-{
-	struct str outlook = {0};
-
-	(void)print_state(cli, text_of(why, "app"), slot, true);
-	add_outlook(&outlook, why, slot);
-	if (outlook.len > 0)
-		(void)term_print_line(&cli->term, &outlook, "");
-	str_free(&outlook);
-	(void)print_last_stall(cli, text_of(why, "app"), slot);
-	print_obituaries(cli, refusals, why, json_object_get(slot, "obituaries"), "Recent exits");
-	print_history(cli, json_object_get(slot, "history"));
-}
-
-static bool
-has_death(const json_t *slot)
-{
-	size_t i;
-	const json_t *o;
-
-	json_array_foreach(json_object_get(slot, "obituaries"), i, o)
-	{
-		if (diagnosis_is_trouble(o))
-			return true;
-	}
-	return false;
-}
-
-/* Prints everything about the slots that have had trouble, and one line for each of the others. */
-static void
-print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *why)
-{
-	const json_t *slots = json_object_get(why, "slots"), *slot;
-	bool is_spaced = false;
-	size_t i;
-
-	json_array_foreach(slots, i, slot)
-	{
-		bool in_full = json_array_size(slots) == 1 || !is_serving(slot) ||
-		               has_death(slot) || has_stall(slot);
-
-		printf("%s", is_spaced || (in_full && i > 0) ? "\n" : "");
-		if (in_full)
-			explain_slot(cli, refusals, why, slot);
-		else
-			(void)print_state(cli, text_of(why, "app"), slot, true);
-		is_spaced = in_full;
-	}
-}
-
-/* Returns the exit that the user most likely wants explained, or NULL: the latest one that was not
- * routine, or else the one that left the first slot empty. */
-static const json_t *
-find_main_exit(const json_t *why)
-{
-	static const char *const routine[] = {
-	    "exit", "reload", "rollout_failed", "schedule", "scale", "operator", "shutdown", NULL};
-	const json_t *slots = json_object_get(why, "slots"), *slot, *o;
-	const json_t *found = json_object_get(why, "last_crash");
-	size_t i, k;
-
-	json_array_foreach(slots, i, slot)
-	{
-		json_array_foreach(json_object_get(slot, "obituaries"), k, o)
-		{
-			if ((!is_intended(o) || !word_is(text_of(o, "cause"), routine)) &&
-			    strcmp(text_of(o, "time"), text_of(found, "time")) > 0)
-				found = o;
-		}
-	}
-	slot = json_array_get(slots, 0);
-	return found || is_serving(slot) ? found
-	                                 : json_array_get(json_object_get(slot, "obituaries"), 0);
-}
-
-/* Returns why the master stopped the worker of an exit record, unless the record says so; or "". */
-static const char *
-find_stop_reason(const json_t *slots, const json_t *o)
-{
-	const json_t *slot, *h;
-	size_t i, k;
-
-	json_array_foreach(slots, i, slot)
-	{
-		json_array_foreach(json_object_get(slot, "history"), k, h)
-		{
-			if (number_of(h, "pid") == number_of(o, "pid") &&
-			    strcmp(text_of(h, "cause"), text_of(o, "cause")) == 0)
-				return strstr(text_of(o, "reason"), text_of(h, "reason"))
-				           ? ""
-				           : text_of(h, "reason");
-		}
-	}
-	return "";
-}
-
-/* Prints the first few slots; the master lists those in trouble first. Returns the number of rows. */
-static size_t
-print_states(const struct cli *cli, const json_t *why)
-{
-	const json_t *slots = json_object_get(why, "slots"), *slot;
-	size_t all = json_array_size(slots) + (size_t)number_of(why, "omitted"), rows = 0, i;
-	size_t shown = all > SLOTS_SHOWN ? SLOTS_SHOWN - 1 : all;
-
-	json_array_foreach(slots, i, slot)
-	{
-		/* Slots that fail together would repeat one long reason. */
-		bool with_reason =
-		    !is_serving(slot) &&
-		    (i == 0 || strcmp(state_of(slot), "stalled") == 0 ||
-		        strcmp(state_of(slot), state_of(json_array_get(slots, i - 1))) != 0);
-
-		if (i < shown)
-			rows += print_state(cli, text_of(why, "app"), slot, with_reason);
-	}
-	if (all > shown)
-		rows += term_printf(&cli->term, "", "... and %zu more slots", all - shown);
-	return rows;
-}
-
-/* Prints what the sandbox denies to running workers. Returns the number of rows. */
-static size_t
-print_sandbox_problems(const struct cli *cli, const json_t *why)
-{
-	const json_t *problem;
-	size_t rows = 0, i;
-
-	json_array_foreach(json_object_get(why, "sandbox_problems"), i, problem)
-	{
-		if (*text_of(problem, "message"))
-			rows += term_printf(&cli->term, "  ", "%s logged: %s", text_of(why, "app"),
-			    text_of(problem, "message"));
-		rows += term_printf(&cli->term, "    ", "%s%s",
-		    *text_of(problem, "message") ? "  the sandbox may be the cause: " : "",
-		    text_of(problem, "text"));
-	}
-	return rows;
-}
-
-/* Prints the failure of the release command's last run, if it failed. Returns the number of rows. */
-static size_t
-print_failed_release(const struct cli *cli, const json_t *why)
-{
-	const json_t *o = json_object_get(why, "failed_release_command");
-	const struct term *t = &cli->term;
-	struct str words = {0};
-	char ago[48], clock[32];
-	size_t rows;
-
-	if (!o)
-		return 0;
-	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
-	when_format(text_of(o, "time"), clock, sizeof(clock));
-	(void)putchar('\n');
-	rows = 1 + term_printf(t, "  ", "%s's release command failed %s (%s): %s",
-	               text_of(why, "app"), ago, clock, text_of(o, "text"));
-	lastwords_add_both(&words, text_of(o, "last_words"), text_of(o, "last_output"), DEATH_PREFIX,
-	    t->live ? t->width : 0, t->live && !cli->verbose ? t->height / 2 : 0);
-	for (const char *p = str_text(&words); (p = strchr(p, '\n')); p++)
-		rows++;
-	(void)fputs(str_text(&words), stdout);
-	str_free(&words);
-	return rows;
-}
-
-/* Prints one screen: the state, the latest crash with its last words, and what happens next. */
-static void
-print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why, size_t rows_used)
-{
-	const struct term *t = &cli->term;
-	const json_t *slots = json_object_get(why, "slots"), *o = find_main_exit(why);
-	/* Two more rows are for the command line and the next prompt. */
-	size_t rows = rows_used + print_states(cli, why) + 2;
-	struct str outlook = {0}, end = {0};
-
-	rows += print_sandbox_problems(cli, why);
-	rows += print_failed_release(cli, why);
-	for (size_t i = 0, shown = 0; i < json_array_size(slots) && shown == 0; i++)
-		rows += shown = print_last_stall(cli, text_of(why, "app"), json_array_get(slots, i));
-	if (o && *find_stop_reason(slots, o)) {
-		str_add(&outlook, "Reason for the stop: ");
-		term_add(&outlook, false, TINT_NONE, find_stop_reason(slots, o));
-		str_add(&outlook, is_serving(json_array_get(slots, 0)) ? "." : ". ");
-	}
-	if (json_array_size(slots) > 0)
-		add_outlook(&outlook, why, json_array_get(slots, 0));
-	if (!o && outlook.len == 0)
-		str_add(&outlook, "No recent crashes.");
-	if (o && t->live)
-		str_addf(&outlook, "%sAdd --verbose for the full history.", outlook.len ? " " : "");
-	if (outlook.len > 0) {
-		str_add_char(&end, '\n');
-		rows += 1 + term_add_wrapped(&end, str_text(&outlook), t->live ? t->width : 0, "");
-	}
-	if (o) {
-		(void)putchar('\n');
-		print_obituary(cli, refusals, why, o, rows + 1);
-	}
-	(void)fputs(str_text(&end), stdout);
-	str_free(&outlook);
-	str_free(&end);
-}
-
-/* Prints the lines of lib/client/diagnosis.h, and frees them. Returns the number of rows. */
-static size_t
-print_diagnosis(const struct cli *cli, struct str *text)
-{
-	size_t rows = 0;
-
-	for (struct line_iter l = line_iter_of_string(str_text(text)); line_iter_next(&l);) {
-		bool is_quote = strncmp(l.text, DEATH_PREFIX, strlen(DEATH_PREFIX)) == 0;
-
-		rows += term_printf(
-		    &cli->term, is_quote ? DEATH_PREFIX : "    ", "%.*s", (int)l.len, l.text);
-	}
-	str_free(text);
-	return rows;
-}
-
-/* app: its status, or NULL. */
-static void
-print_why(const struct cli *cli, struct target *t, const json_t *app, const json_t *why)
-{
-	json_t *refusals = find_refusals(cli, t, text_of(why, "app"));
-	const struct diagnosis d = {.app = app,
-	    .why = why,
-	    .client = t->instance.client,
-	    .deadline_us = cli_deadline_us(cli, QUERY_MS),
-	    .shows_slots = true};
-	struct str text = {0};
-	size_t rows;
-
-	diagnosis_add_findings(&text, &d);
-	rows = print_diagnosis(cli, &text);
-	if (rows > 0) {
-		(void)putchar('\n');
-		rows++;
-	}
-	if (cli->verbose) {
-		print_why_in_full(cli, refusals, why);
-		(void)print_sandbox_problems(cli, why);
-		(void)print_failed_release(cli, why);
-	} else {
-		print_why_briefly(cli, refusals, why, rows);
-	}
-	json_decref(refusals);
-}
-
-/* Prints an app's findings and details. Returns false if it has none. */
-static bool
-sum_up(const struct cli *cli, struct client *client, const json_t *app, const json_t *why)
-{
-	const json_t *slot = json_array_get(json_object_get(why, "slots"), 0);
-	const struct diagnosis d = {
-	    .app = app, .why = why, .client = client, .deadline_us = cli_deadline_us(cli, QUERY_MS)};
-	struct str text = {0};
-	size_t rows = 0;
-
-	/* Starting and stopping are not findings, but they do explain an app that is not serving. */
-	if (slot && !overview_app_is_well(app) && !json_array_get(json_object_get(app, "findings"), 0))
-		rows = print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
-	diagnosis_add_findings(&text, &d);
-	diagnosis_add_failures(&text, why);
-	rows += print_diagnosis(cli, &text);
-	return rows + print_sandbox_problems(cli, why) > 0;
-}
-
-/* Sums up the apps of one master, and adds those that have nothing to explain to quiet. Returns an exit code. */
-static int
-sum_up_master(const struct cli *cli, struct instance *in, struct str *quiet)
-{
-	struct failure f = {0};
-	const json_t *app;
-	json_t *why;
-	size_t i;
-	int code;
-
-	json_array_foreach(json_object_get(in->status, "apps"), i, app)
-	{
-		const char *name = text_of(app, "name");
-
-		why = client_call(in->client, "why", json_pack("{s:s}", "app", name),
-		    cli_deadline_us(cli, QUERY_MS), &f);
-		if (!why) {
-			code = cli_fail_with(cli, &f);
-			failure_done(&f);
-			return code;
-		}
-		if (!sum_up(cli, in->client, app, why)) {
-			str_add(quiet, quiet->len > 0 ? ", " : "");
-			str_add(quiet, name);
-		}
-		json_decref(why);
-	}
-	return CLI_OK;
-}
-
-/* Sums up all apps of all masters, or of the target's, and sets *ret_code. Returns false, and does nothing,
- * unless there are several apps. */
-static bool
-explain_all(const struct cli *cli, const struct target *t, int *ret_code)
-{
-	struct failure ignored = {0};
-	struct instance_list l;
-	struct str quiet = {0};
-	size_t apps = 0;
-	int code;
-
-	if (instance_list_scan(target_scope(cli, t), t->instance_name, true, &l, &ignored) < 0) {
-		failure_done(&ignored);
-		return false;
-	}
-	for (size_t i = 0; i < l.len; i++)
-		apps += json_array_size(json_object_get(l.items[i].status, "apps"));
-	*ret_code = CLI_OK;
-	if (apps > 1)
-		findings_add(l.items, l.len);
-	for (size_t i = 0; apps > 1 && i < l.len; i++) {
-		if (l.items[i].state != INSTANCE_RUNNING)
-			continue;
-		code = sum_up_master(cli, &l.items[i], &quiet);
-		*ret_code = *ret_code ? *ret_code : code;
-	}
-	if (quiet.len > 0)
-		(void)term_printf(&cli->term, "  ", "no problems: %s", str_text(&quiet));
-	if (apps > 1)
-		puts("`brood why APP` has the details");
-	str_free(&quiet);
-	instance_list_done(&l);
-	return apps > 1;
 }
 
 /* The app that is meant when none is named: the only one. NULL after explaining. */
@@ -764,9 +143,8 @@ only_app(const struct cli *cli, struct target *t, int *ret_code)
 	return NULL;
 }
 
-/* Calls method for the app, and slot, that is named or the only one. NULL after explaining. */
-static json_t *
-ask(const struct cli *cli, struct target *t, const char *method, int *ret_code)
+json_t *
+explain_query(const struct cli *cli, struct target *t, const char *method, int *ret_code)
 {
 	struct failure f = {0};
 	const char *app = t->app ? t->app : only_app(cli, t, ret_code);
@@ -777,362 +155,20 @@ ask(const struct cli *cli, struct target *t, const char *method, int *ret_code)
 	params = json_pack("{s:o}", "app", json_shown(app));
 	if (t->slot != TARGET_ALL_SLOTS)
 		(void)json_object_set_new(params, "slot", json_integer(t->slot));
-	result =
-	    client_call(t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &f);
+	result = client_call(
+	    t->instance.client, method, params, cli_deadline_us(cli, EXPLAIN_QUERY_MS), &f);
 	if (!result)
 		*ret_code = cli_fail_done(cli, &f);
 	return result;
 }
 
-/* Sends a request whose failure only leaves a gap in the description. Returns the result or NULL. */
-static json_t *
-ask_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
+json_t *
+explain_query_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
 {
 	struct failure ignored = {0};
 	json_t *result = client_call(
-	    t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
+	    t->instance.client, method, params, cli_deadline_us(cli, EXPLAIN_QUERY_MS), &ignored);
 
 	failure_done(&ignored);
 	return result;
-}
-
-/* Returns the status of an app with its findings, or NULL. It belongs to t->instance. */
-static const json_t *
-ask_findings(const struct cli *cli, struct target *t, const char *app)
-{
-	json_decref(t->instance.status);
-	t->instance.status = ask_optional(cli, t, "status", json_pack("{s:s}", "app", app));
-	findings_add(&t->instance, 1);
-	return json_array_get(json_object_get(t->instance.status, "apps"), 0);
-}
-
-int
-cmd_why(const struct cli *cli, struct target *t)
-{
-	struct failure f = {0};
-	int code = CLI_SYSTEM;
-	const json_t *app;
-	json_t *why;
-
-	if (!t->name && !cli->json && !target_is_down(t) && explain_all(cli, t, &code))
-		return code;
-	if (target_connect(cli, t, &f) < 0)
-		return cli_fail_done(cli, &f);
-	why = ask(cli, t, "why", &code);
-	if (!why)
-		return code;
-	app = ask_findings(cli, t, text_of(why, "app"));
-	(void)json_object_set(why, "findings", json_object_get(app, "findings"));
-	if (cli->json)
-		(void)cli_print_json(cli, why, false);
-	else
-		print_why(cli, t, app, why);
-	json_decref(why);
-	return CLI_OK;
-}
-
-static void
-print_pair(const struct cli *cli, const char *key, const char *value)
-{
-	if (*value)
-		(void)term_printf(&cli->term, "                       ", "  %-20s %s", key, value);
-}
-
-static void
-print_listeners(const struct cli *cli, const json_t *list)
-{
-	static const struct column columns[] = {{"  ADDRESS", false, false}, {"NAME", false, false},
-	    {"SOCKETS", true, false}, {"SHAPE", false, false}};
-	struct table *tb;
-	size_t i;
-	const json_t *l;
-
-	if (json_array_size(list) == 0)
-		return;
-	heading(cli, "Listeners");
-	tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(columns[0]));
-	json_array_foreach(list, i, l)
-	{
-		struct str address = {0};
-
-		overview_add_address(&address, l);
-		table_add_row(tb);
-		table_addf(tb, "  %s", str_text(&address));
-		str_free(&address);
-		table_add(tb, text_of(l, "name"));
-		table_addf(tb, "%lld", (long long)number_of(l, "sockets"));
-		if (json_object_get(l, "unused_as") != NULL)
-			table_addf(tb, "%s, unused", text_of(l, "shape"));
-		else if (json_is_true(json_object_get(l, "asked")))
-			table_addf(tb, "%s, opened by the app", text_of(l, "shape"));
-		else
-			table_add(tb, text_of(l, "shape"));
-	}
-	table_print(tb);
-}
-
-static void
-add_place(struct table *tb, const json_t *slot, const char *mark)
-{
-	const json_t *w = json_object_get(slot, "worker");
-	bool has = json_is_object(w);
-	const char *state = text_of(slot, "state");
-	char buf[32];
-
-	table_add_row(tb);
-	cli_add_slot_number(tb, slot, w, mark);
-	table_add_number(tb, has, number_of(w, "pid"));
-	table_add_tinted(tb, term_state_tint(state), term_state_label(state));
-	table_add_number(tb, has, number_of(w, "generation"));
-	table_add(tb, has ? age_text(number_of(w, "uptime_ms"), buf) : "");
-	table_addf(tb, "%lld", (long long)number_of(slot, "restarts"));
-	if (has)
-		table_addf(tb, "%lld/%lld", (long long)number_of(w, "messages_in"),
-		    (long long)number_of(w, "messages_out"));
-	else
-		table_add(tb, "");
-	table_add_number(tb, has, number_of(w, "log_lines"));
-	table_add(
-	    tb, has && *text_of(w, "status") ? text_of(w, "status") : text_of(slot, "reason"));
-}
-
-static void
-print_workers(const struct cli *cli, const json_t *app)
-{
-	static const struct column columns[] = {{"  SLOT", true, false}, {"PID", true, false},
-	    {"STATE", false, false}, {"GEN", true, false}, {"UPTIME", true, false},
-	    {"RESTARTS", true, false}, {"MESSAGES", true, false}, {"LOG LINES", true, false},
-	    {"STATUS", false, true}};
-	struct table *tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(columns[0]));
-	size_t i;
-	const json_t *slot;
-
-	heading(cli, "Slots");
-	json_array_foreach(json_object_get(app, "slots"), i, slot)
-	{
-		add_place(tb, slot, "  ");
-	}
-	json_array_foreach(json_object_get(app, "spares"), i, slot)
-	{
-		add_place(tb, slot, "  spare ");
-	}
-	table_print(tb);
-}
-
-static void
-print_ways(const struct cli *cli, const json_t *slots)
-{
-	static const struct column columns[] = {{"  SLOT", true, false}, {"TIER", false, false},
-	    {"QUEUE", true, false}, {"TAKEN", true, false}, {"STALLS", true, false}};
-	struct table *tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(columns[0]));
-	size_t i;
-	const json_t *slot;
-
-	heading(cli, "Connections");
-	json_array_foreach(slots, i, slot)
-	{
-		table_add_row(tb);
-		table_addf(tb, "  %lld", (long long)number_of(slot, "slot"));
-		cli_add_ways(tb, slot);
-	}
-	table_print(tb);
-}
-
-static void
-print_metrics(const struct cli *cli, const json_t *metrics)
-{
-	size_t i;
-	const json_t *m;
-
-	if (json_array_size(metrics) == 0)
-		return;
-	heading(cli, "Metrics (sum of all workers)");
-	json_array_foreach(metrics, i, m)
-	{
-		const char *labels = text_of(m, "labels");
-		printf("  ");
-		term_put(stdout, text_of(m, "name"));
-		if (*labels) {
-			(void)putchar('{');
-			term_put(stdout, labels);
-			(void)putchar('}');
-		}
-		printf(" %.17g\n", json_number_value(json_object_get(m, "value")));
-	}
-}
-
-static void
-print_log_file(const struct cli *cli, struct target *t, const json_t *app)
-{
-	json_t *logs = ask_optional(
-	    cli, t, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
-	const json_t *files = json_object_get(logs, "files"), *first = json_array_get(files, 0);
-	const json_t *last = json_array_get(files, json_array_size(files) - 1);
-	const char *log = text_of(json_object_get(app, "config"), "log");
-
-	if (first && strcmp(text_of(first, "stream"), "err") != 0)
-		print_pair(cli, "log file", text_of(first, "path"));
-	else
-		print_pair(cli, "log", strcmp(log, "inherit") == 0 ? "same as the master's" : log);
-	if (strcmp(text_of(last, "stream"), "err") == 0)
-		print_pair(cli, "error log", text_of(last, "path"));
-	json_decref(logs);
-}
-
-/* Prints the settings that are not defaults, or all with --verbose. */
-static void
-print_settings(const struct cli *cli, struct target *t, const json_t *app)
-{
-	static const char *const shown[] = {"command", "directory", "mode", NULL};
-	json_t *changed = cli->verbose ? NULL : ask_optional(cli, t, "config", json_object()), *value;
-	const char *key, *title = "Settings";
-	struct words keys = {0};
-
-	conf_text_list_keys(text_of(changed, "text"), text_of(app, "name"), &keys);
-	json_object_foreach(json_object_get(app, "config"), key, value)
-	{
-		if (!json_is_string(value) || word_is(key, shown) ||
-		    (!cli->verbose && (keys.len == 0 || !word_is(key, (const char *const *)keys.items))))
-			continue;
-		if (title)
-			heading(cli, title);
-		title = NULL;
-		print_pair(cli, key, json_string_value(value));
-	}
-	words_free(&keys);
-	json_decref(changed);
-}
-
-static void
-print_list(const struct cli *cli, const char *label, const json_t *list, const char *if_empty)
-{
-	struct str text = {0};
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(list, i, item)
-	{
-		str_add(&text, i > 0 ? " " : "");
-		if (json_is_string(item))
-			quote_add_word(&text, json_string_value(item));
-		else
-			str_add_integer(&text, json_integer_value(item));
-	}
-	print_pair(cli, label, text.len > 0 ? str_text(&text) : if_empty);
-	str_free(&text);
-}
-
-/* Prints what distinguishes the app's workers from the same command in a shell. */
-static void
-print_added(const struct cli *cli, const json_t *added)
-{
-	const json_t *paths = json_object_get(added, "paths"), *path;
-	struct str text = {0};
-	size_t i;
-
-	if (!added)
-		return;
-	heading(cli, "Added by brood");
-	print_list(cli, "seccomp filter", json_object_get(added, "filter"), "none");
-	print_list(cli, "preloads", json_object_get(added, "preloads"), "none");
-	if (json_array_size(paths) == 0)
-		print_pair(cli, "substituted paths", "none");
-	json_array_foreach(paths, i, path)
-	{
-		str_reset(&text);
-		str_addf(&text, "%s -> %s", text_of(path, "link"), text_of(path, "target"));
-		print_pair(cli, i == 0 ? "substituted paths" : "", str_text(&text));
-	}
-	str_free(&text);
-}
-
-static void
-print_sandbox(const struct cli *cli, const json_t *sandbox)
-{
-	const json_t *ports = json_object_get(sandbox, "ports");
-
-	if (!sandbox)
-		return;
-	heading(cli, "Sandbox");
-	print_list(cli, "read and execute", json_object_get(sandbox, "read"), "");
-	print_list(cli, "except", json_object_get(sandbox, "closed"), "");
-	print_list(cli, "read and write", json_object_get(sandbox, "write"), "");
-	print_list(cli, "TCP ports", ports, json_is_array(ports) ? "none" : "any");
-	if (number_of(sandbox, "abi") < LANDLOCK_ABI_SOCKETS)
-		print_pair(cli, "socket files", "any (this kernel cannot restrict them)");
-	else
-		print_list(cli, "socket files", json_object_get(sandbox, "sockets"), "");
-	print_pair(cli, "not enforced", text_of(sandbox, "unrestricted"));
-}
-
-/* Prints "3m ago (14:02:11): exit 1" for each of the first n exit records. */
-static void
-print_exits(const struct cli *cli, const char *label, const json_t *list, size_t n)
-{
-	for (size_t i = 0; i < n && i < json_array_size(list); i++) {
-		const json_t *o = json_array_get(list, i);
-		char ago[48], clock[32], age[32];
-		struct str text = {0};
-
-		when_format_ago(text_of(o, "time"), ago, sizeof(ago));
-		when_format(text_of(o, "time"), clock, sizeof(clock));
-		str_addf(&text, "%s (%s): %s, after %s", ago, clock, text_of(o, "text"),
-		    age_text(number_of(o, "uptime_ms"), age));
-		print_pair(cli, i == 0 ? label : "", str_text(&text));
-		str_free(&text);
-	}
-}
-
-static void
-print_description(const struct cli *cli, struct target *t, const json_t *app)
-{
-	const json_t *config = json_object_get(app, "config"),
-	             *runs = json_object_get(app, "last_runs");
-	/* An older master does not count crashes separately. */
-	json_int_t crashes = number_of(app, json_object_get(app, "crashes") ? "crashes" : "deaths");
-	struct failure ignored = {0};
-	char counts[64];
-
-	cli_print_app_state(cli, app, text_of(app, "release")); /* that has a line of its own */
-	print_pair(cli, "command", text_of(config, "command"));
-	print_pair(cli, "directory", text_of(config, "directory"));
-	print_pair(cli, "release", text_of(app, "release"));
-	print_pair(cli, "mode", text_of(config, "mode"));
-	print_log_file(cli, t, app);
-	if (instance_get_status(&t->instance, 0, &ignored) == 0 &&
-	    !json_is_true(json_object_get(t->instance.status, "adhoc")))
-		print_pair(cli, "configuration", text_of(t->instance.status, "config"));
-	failure_done(&ignored);
-	(void)snprintf(counts, sizeof(counts), "%lld started, %lld crashed",
-	    (long long)number_of(app, "starts"), (long long)crashes);
-	print_pair(cli, "workers so far", counts);
-	print_exits(cli, "last runs", runs, json_array_size(runs));
-	if (json_array_size(runs) == 0)
-		print_exits(cli, "last crash", json_object_get(app, "last_deaths"), 1);
-	print_settings(cli, t, app);
-	print_added(cli, json_object_get(app, "added"));
-	print_sandbox(cli, json_object_get(app, "sandbox"));
-	if (!cli->verbose)
-		return;
-	print_listeners(cli, json_object_get(app, "listeners"));
-	print_workers(cli, app);
-	print_ways(cli, json_object_get(app, "slots"));
-	print_metrics(cli, json_object_get(app, "metrics"));
-	print_obituaries(cli, NULL, app, json_object_get(app, "last_deaths"), "Recent crashes");
-}
-
-int
-cmd_describe(const struct cli *cli, struct target *t)
-{
-	int code = CLI_SYSTEM;
-	json_t *app = ask(cli, t, "describe", &code);
-
-	if (!app)
-		return code;
-	if (cli->json)
-		(void)cli_print_json(cli, app, false);
-	else
-		print_description(cli, t, app);
-	json_decref(app);
-	return CLI_OK;
 }

@@ -9,9 +9,11 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/bootcheck.h \
 	src/brood/commands/change.c \
 	src/brood/commands/configverb.c \
+	src/brood/commands/describe.c \
 	src/brood/commands/doctor.c \
 	src/brood/commands/execverb.c \
 	src/brood/commands/explain.c \
+	src/brood/commands/explain.h \
 	src/brood/commands/features.c \
 	src/brood/commands/features.h \
 	src/brood/commands/historyverb.c \
@@ -27,4 +29,5 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/stackverb.c \
 	src/brood/commands/stopall.c \
 	src/brood/commands/stopall.h \
-	src/brood/commands/topverb.c
+	src/brood/commands/topverb.c \
+	src/brood/commands/why.c
