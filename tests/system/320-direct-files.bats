@@ -192,6 +192,13 @@ END
 	wait "$SPAWNED"
 }
 
+@test "run applies --set to the master and to each app" {
+	apps 'name: "one", args: "0"' 'name: "two", args: "0"'
+	run -78 brood run ecosystem.json --set probe_interval=1s
+	[[ $output == *"would have no effect"* ]]
+	timeout 60 brood run ecosystem.json --set master.exit_when=all-exited --set restart=never
+}
+
 @test "run takes a supervisord.conf with includes and groups, and reports deaths" {
 	mkdir etc
 	seq -f '; comment %g' 500 > etc/supervisord.conf

@@ -103,12 +103,11 @@ check_command_line(const struct cli *cli, const char *file)
 		return cli_fail(cli, CLI_USAGE,
 		    "--dry-run needs a brood.conf; `brood import pm2 %s` shows what would run",
 		    file);
-	if (cli_describes_program(cli) || cli->all ||
-	    (runs ? cli->set.len > 0 : !!cli->instance_name))
+	if (cli_describes_program(cli) || cli->all || (!runs && cli->instance_name))
 		return cli_fail(cli, CLI_USAGE,
 		    "%s describes its apps, so options such as --name, -n and %s do not apply; edit "
 		    "the file, or select apps with --only",
-		    file, runs ? "--set" : "-i");
+		    file, runs ? "-l" : "-i");
 	return CLI_OK;
 }
 

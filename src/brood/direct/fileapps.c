@@ -349,11 +349,21 @@ fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, stru
 int
 fileapps_add_foreground(const struct fileapps *fa, struct str *out)
 {
+	const struct cli *cli = fa->file.cli;
+	struct conf_edit edit = {
+	    .settings = cli->set.items, .directory = cli->set.len > 0 ? fa->file.cwd : NULL};
+	struct failure f = {0};
+	struct str head = {0};
 	int code = CLI_OK;
 
-	add_head(fa, fa->items, fa->len, NULL, out);
-	for (size_t i = 0; i < fa->len && code == CLI_OK; i++)
-		code = add_app(fa->file.cli, &fa->items[i], fa->draft.apps[fa->items[i].index],
-		    &(struct str){0}, (struct conf_edit){0}, out);
+	add_head(fa, fa->items, fa->len, NULL, &head);
+	for (size_t i = 0; i < fa->len && code == CLI_OK; i++) {
+		edit.is_fragment = i > 0;
+		code = add_app(
+		    cli, &fa->items[i], fa->draft.apps[fa->items[i].index], &head, edit, out);
+	}
+	if (code == CLI_OK && edit_check_settings(cli, str_text(out), false, &f) < 0)
+		code = cli_fail_done(cli, &f);
+	str_free(&head);
 	return code;
 }

@@ -35,7 +35,7 @@ void fileapps_done(struct fileapps *fa);
 void fileapps_print_notes(const struct fileapps *fa);
 /* Appends the text of a background instance for one app, including the caller's variables. */
 int fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, struct str *out);
-/* Appends the text of one foreground instance for all of them. */
+/* Appends the text of one foreground instance for all of them. --set applies to each app. */
 int fileapps_add_foreground(const struct fileapps *fa, struct str *out);
 
 #endif

@@ -381,7 +381,7 @@ split(const char *text, const struct conf_edit *edit, struct parts *p)
 	}
 	add_settings(p, edit, kind);
 	p->head.failed |= l.failed;
-	if (!p->has_master && edit->settings) {
+	if (!p->has_master && edit->settings && !edit->is_fragment) {
 		conf_text_add_section(&p->head, "master", NULL);
 		add_settings(p, edit, SECTION_MASTER);
 	}

@@ -44,6 +44,7 @@ struct conf_edit {
 	 * default. */
 	const char *const *settings;
 	bool appends; /* the settings are added to the entries, and replace none */
+	bool is_fragment; /* [master] is elsewhere, so the settings for it are skipped */
 	const char *directory; /* where relative paths in settings begin */
 	/* Replaces the inherited variables. Entries that cannot be written are left out. */
 	const char *const *environ;

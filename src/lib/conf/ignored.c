@@ -22,9 +22,8 @@ is_rotation(const char *key)
 
 /* Returns what the key needs in order to have an effect, or NULL if it has one. */
 static const char *
-find_need(const struct conf *c, const char *key, bool is_background)
+find_need(const struct conf *c, const struct conf_app *app, const char *key, bool is_background)
 {
-	const struct conf_app *app = c->apps[0];
 	bool master_has_file =
 	    c->master.log == LOG_TO_FILE || (c->master.log == LOG_TO_INHERIT && is_background);
 	bool shares_file = app->log == LOG_TO_INHERIT && master_has_file;
@@ -60,11 +59,13 @@ conf_check_settings(
 {
 	for (; settings && *settings; settings++) {
 		size_t len = strcspn(*settings, "=");
-		const char *need;
+		const char *need = NULL;
 		char key[64];
 
 		(void)snprintf(key, sizeof(key), "%.*s", (int)len, *settings);
-		need = strlen(*settings) > len + 1 ? find_need(c, key, is_background) : NULL;
+		for (size_t i = 0; i < c->apps_len && strlen(*settings) > len + 1; i++)
+			if (!(need = find_need(c, c->apps[i], key, is_background)))
+				break;
 		if (need)
 			return err_set(
 			    e, -EINVAL, "--set %s would have no effect without %s", key, need);
