@@ -6,19 +6,17 @@
  *		makes the test's directory with what is in it (see common.bash) and claims a port.
  *		Prints the directory, the port, and the pids below the process ROOT, a line each.
  *
- *	bed close [-c] [-k PID] [-p PORT] [-e REGEX] DIR ROOT SHELL
+ *	bed close [-c] [-k PID] [-p PORT] DIR ROOT SHELL
  *		prints what the test left, each in a line, and releases its ports. The exit code is 1
  *		when there is anything. Options may be repeated.
  *		-c	the test passed: removes DIR when nothing was left
  *		-k	a process that was there before
  *		-p	a port that the test claimed
- *		-e	lines of DIR/log that match are wanted
  *		SHELL is the pid of the test's shell.
  */
 #include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +37,7 @@ struct list {
 };
 
 static const char *dir, *shell;
-static struct list known, ports, wanted;
+static struct list known, ports;
 static int complaints;
 
 static void
@@ -205,30 +203,6 @@ look_at_ports(void)
 }
 
 static bool
-matches(const char *text, const char *regex)
-{
-	regex_t re;
-	bool does;
-
-	if (regcomp(&re, regex, REG_EXTENDED | REG_NOSUB) != 0) {
-		complain("no regular expression", regex);
-		return false;
-	}
-	does = regexec(&re, text, 0, NULL, 0) == 0;
-	regfree(&re);
-	return does;
-}
-
-static bool
-is_wanted(const char *line)
-{
-	for (int i = 0; i < wanted.len; i++)
-		if (matches(line, wanted.at[i]))
-			return true;
-	return false;
-}
-
-static bool
 is_bad(const char *line)
 {
 	static const char *const signs[] = {"ERROR: AddressSanitizer", "ERROR: LeakSanitizer",
@@ -254,7 +228,7 @@ look_at_log(const char *name, bool all)
 	f = fopen(path, "re");
 	while (f && (n = getline(&line, &size, f)) > 0) {
 		line[n - (line[n - 1] == '\n')] = '\0';
-		if (all || (is_bad(line) && !is_wanted(line)))
+		if (all || is_bad(line))
 			complain(all ? name : "in the log", line);
 	}
 	free(line);
@@ -318,13 +292,10 @@ main(int argc, char **argv)
 		return open_bed(argv[2]);
 	if (argc < 2 || strcmp(argv[1], "close") != 0)
 		argc = 0;
-	for (optind = 2; argc > 0 && (c = getopt(argc, argv, "ce:k:p:")) != -1;)
+	for (optind = 2; argc > 0 && (c = getopt(argc, argv, "ck:p:")) != -1;)
 		switch (c) {
 		case 'c':
 			passed = true;
-			break;
-		case 'e':
-			add(&wanted, optarg);
 			break;
 		case 'k':
 			add(&known, optarg);

@@ -42,7 +42,6 @@
 #	log_count_is REGEX N		N lines of $LOG match now
 #	log_is_calm [REGEX]		no line of $LOG matches (default: warnings and errors), except those
 #					about a worker or a master that had to wait for the CPU
-#	expect_in_log REGEX		such lines are wanted here: teardown does not fail for them
 #	await_exec PID			until it has called execve(), or ended. With ready = delay:, a worker can
 #					be ready while it still has the master's directory, user and environment.
 #	load_runs PID			that tests/bench/load has begun: TERM ends it with a report
@@ -107,7 +106,7 @@ open_test_bed() {
 	NAME=brood
 	CONF=$T/brood.conf
 	MASTER="" MASTER_EXIT="" SPAWNED=""
-	PIDS=() EXPECTED=()
+	PIDS=()
 
 	export BROOD_TEST_DIR=$T BROOD_RUN_DIR=$RUN_DIR HOME=$T/home
 	export XDG_RUNTIME_DIR=$T/xdg XDG_STATE_HOME=$T/state XDG_CONFIG_HOME=$T/config
@@ -126,15 +125,14 @@ open_test_bed() {
 }
 
 common_teardown() {
-	local code=0 word passed=() known=() ports=() wanted=()
+	local code=0 word passed=() known=() ports=()
 
 	stop_all
 	[ -z "${BATS_TEST_COMPLETED:-}${BATS_TEST_SKIPPED:-}" ] || passed=(-c)
 	for word in "${BEFORE[@]}"; do known+=(-k "$word"); done
 	for word in "${PORTS[@]}"; do ports+=(-p "$word"); done
-	for word in "${EXPECTED[@]}"; do wanted+=(-e "$word"); done
 	cd /
-	"$TOOLS_DIR/bed" close "${passed[@]}" "${known[@]}" "${ports[@]}" "${wanted[@]}" \
+	"$TOOLS_DIR/bed" close "${passed[@]}" "${known[@]}" "${ports[@]}" \
 		"$T" "${BROOD_CORRAL:-$PPID}" $$ || code=1
 	[ $code = 1 ] || [ ${#passed[@]} = 0 ] || return 0
 	[ ${#passed[@]} = 0 ] || echo "the test itself passed, but the checks of common_teardown did not"
@@ -347,10 +345,6 @@ log_count_is() {
 
 log_is_calm() {
 	! grep -E -- "${1:- (warn|error)}" "$LOG" | grep -Ev 'not accepting connections: |master was suspended'
-}
-
-expect_in_log() {
-	EXPECTED+=("$1")
 }
 
 load_runs() {

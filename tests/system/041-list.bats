@@ -115,7 +115,6 @@ command = sleep 1000
 workers = 1
 listen = none
 END
-	expect_in_log .
 	start_master
 	retry_until 20 bad_failed
 	run -1 brood status
@@ -126,7 +125,6 @@ END
 
 @test "brood why without an app sums up the apps of all masters" {
 	three_apps
-	expect_in_log "bot.0: killed by SIGKILL"
 	kill -KILL "$(brood pid bot.0)"
 	retry_until 20 bot_died
 	retry_until 20 all_apps_ready

@@ -165,7 +165,6 @@ is_replaced() {
 }
 
 @test "a worker that exits with 0 falls back when the linked release cannot start" {
-	expect_in_log .
 	serve 'node web.js'
 	release broken
 	signal_workers USR2
@@ -174,7 +173,6 @@ is_replaced() {
 }
 
 @test "restart, start and scale fail soon with the last words, and a start then takes the fixed release" {
-	expect_in_log .
 	serve 'python3 web.py' 'restart_delay = 3s'
 	release broken
 	for command in 'restart web' 'start web' 'scale web 3'; do

@@ -97,7 +97,6 @@ END
 	pid=$(ctl status --json | jq '.apps[0].slots[1].worker.pid')
 	kill -9 "$pid"
 	retry_until 20 says 1
-	expect_in_log '.'
 }
 
 @test "the configuration in a link to a release is that of the new release, too" {
@@ -198,7 +197,6 @@ END
 	sed -i 's/^ready = .*/ready = delay:100ms\nstdin = open/' "$CONF"
 	ctl reload
 	retry_until 20 logged 'its input is open'
-	expect_in_log '.'
 }
 
 # The first of four free ports in a row, of a range that free_port and the kernel leave alone. The search

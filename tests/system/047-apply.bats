@@ -120,7 +120,6 @@ plan() {
 	start_master
 	retry_until 20 all_ready
 	web=$(pids web)
-	expect_in_log '.'
 
 	has_apps '[app:more]' 'nonsense = 1'
 	run -78 brood apply -c "$CONF"

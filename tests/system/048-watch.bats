@@ -84,7 +84,6 @@ saved() {
 
 @test "a program that is broken leaves the old worker, and the next save mends it" {
 	watched auto
-	expect_in_log '.'
 	pid=$(json_of '.apps[0].slots[0].worker.pid' status)
 	save shown.py 'TEXT ='
 	retry_until 20 logged 'SyntaxError'

@@ -179,7 +179,6 @@ END
 	rm "$T/sockets/web"
 	retry_until 20 socket_answers
 	log_has "$T/sockets/web was removed"
-	expect_in_log 'was removed'
 	ctl upgrade
 	stop_master
 	[ ! -e "$T/sockets/web" ]
@@ -288,7 +287,6 @@ END
 	old=$(worker 0)
 	kill -KILL "$old"
 	retry_until 20 serves_anew 0 "$old"
-	expect_in_log 'log writer|log writer for|killed by'
 	stop_master
 }
 

@@ -32,7 +32,6 @@ replace_master() {
 	old=$(ctl pid)
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master \\(pid $old\\) was killed"
 }
 
 # Also if it is not the one that start_master() has started.
@@ -128,7 +127,6 @@ kill_at_message() {
 	retry_until 20 grep -qs attached "$T/strace.$old"
 	ctl "${@:2}" || true
 	retry_until 20 other_master "$old"
-	expect_in_log "the master \\(pid $old\\) was killed"
 }
 
 @test "kill -9: apps that were not touched while another one changed are taken over whole" {
@@ -283,7 +281,6 @@ is_full() {
 	rm "$RUN_DIR/brood.sock"
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master \\(pid $old\\) was killed"
 	[ "$(ctl pid web.0)" = "$worker" ]
 	shut_down
 }
@@ -297,7 +294,6 @@ is_full() {
 	rm -r "$RUN_DIR"
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master \\(pid $old\\) was killed"
 	[ "$(ctl pid web.0)" = "$worker" ]
 	shut_down
 }
@@ -380,7 +376,6 @@ while True:
 	[[ $output == *"is already running"* ]]
 	kill -KILL "$MASTER"
 	wait "$MASTER" || true
-	expect_in_log "the master \\(pid $MASTER\\) was killed"
 	start_master
 	[ "$(ctl pid)" = "$MASTER" ]
 	[ "$(ctl pid web | sort)" = "$workers" ]
@@ -448,7 +443,6 @@ END
 	wait_master
 	start_master
 	retry_until 20 log_count_is "pid $held: .*still running after SIGKILL" 1
-	expect_in_log 'killed|KILL'
 	run ! ended "$held"
 	kill -TERM "$undead"
 	retry_until 20 ended "$held"

@@ -69,7 +69,6 @@ END
 	[[ "$output" = *"already running (pid $first)"* ]]
 	ctl reload
 	log_has 'was deleted and has been recreated'
-	expect_in_log 'was deleted and has been recreated'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 	[ ! -e "$RUN_DIR/$NAME.sock" ]
@@ -90,7 +89,6 @@ END
 	[ "$status" = 73 ]
 	[[ "$output" = *"already running (pid $first)"* ]]
 	retry_until 20 ctl ping
-	expect_in_log 'was deleted and has been recreated|was suspended'
 	stop_master
 }
 
@@ -107,7 +105,6 @@ END
 	retry_until 20 serves_anew "$pid"
 	retry_until 20 answers
 	[[ "$(tr '\0' '\n' < "/proc/$(first_worker)/environ")" = *"NOTIFY_SOCKET=$RUN_DIR/n/"* ]]
-	expect_in_log 'was deleted and has been recreated|killed|SIGKILL'
 	stop_master
 }
 
@@ -124,7 +121,6 @@ END
 	rm "$T/sockets/web"
 	retry_until 20 unix_answers "$T/sockets/web"
 	log_has "$T/sockets/web was removed"
-	expect_in_log 'was removed'
 	stop_master
 	[ ! -e "$T/sockets/web" ]
 }
@@ -154,7 +150,6 @@ END
 	log_has 'generation 3 serves'
 	retry_until 20 unix_answers "$T/sockets/web"
 	[ "$(< "$T/started")" = new ]
-	expect_in_log 'was removed|was deleted'
 }
 
 @test "a reload finds the configuration of \`brood start -- COMMAND\` after the run directory was removed" {
@@ -198,7 +193,6 @@ END
 	remove_dir "$T/user"
 	retry_until 20 "${stranger[@]}" brood -i "$NAME" ping
 	log_has "the run directory is now /tmp/brood-$STRANGER"
-	expect_in_log 'the run directory (is now|instead)'
 	stop_master
 	rm -rf "/tmp/brood-$STRANGER"
 }
@@ -236,7 +230,6 @@ END
 	log_count_is 'no usable run directory' 1
 	kill -HUP "$MASTER"
 	log_has 'generation 2 serves'
-	expect_in_log 'no usable run directory'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

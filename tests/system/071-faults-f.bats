@@ -439,7 +439,6 @@ END
 	retry_until 20 logged 'gave up.*could not be started: fork'
 	retry_until 20 groups_are 0
 	kill -TERM "${PIDS[-1]}"
-	expect_in_log 'started|failed|SIGKILL'
 	stop_master
 }
 

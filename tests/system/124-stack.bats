@@ -206,7 +206,6 @@ listen = unix:$T/c.sock"
 	[ "$(event_count blocked)" = 1 ]
 	old=$(ctl pid)
 	kill -KILL "$old"
-	expect_in_log 'was killed'
 	retry_until 20 other_master "$old"
 	soon 'is stalled.*at spin ' why web
 	says 'is blocked in spin ' stack web

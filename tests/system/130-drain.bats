@@ -270,7 +270,6 @@ END
 	retry_until 20 slot_is 1 .state resting
 	retry_until 20 left_all
 	ready_is 1
-	expect_in_log 'web\.1'
 }
 
 @test "what cannot be drained is refused with what there is" {

@@ -116,7 +116,6 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 	logged 'jobs\.0 .*left 1 process running'
 	logged 'jobs\.0 .*still running; sending SIGKILL'
-	expect_in_log 'still running'
 }
 
 @test "after a crash the port is free before the next worker opens it" {
@@ -142,7 +141,6 @@ END
 	retry_until 20 answers
 	old=$(< "$T/shell")
 	kill -KILL "$old"
-	expect_in_log 'killed by SIGKILL'
 	another() { [ "$(< "$T/shell")" != "$old" ] && answers; }
 	retry_until 20 another
 	run ! logged 'Address already in use'
@@ -171,7 +169,6 @@ END
 	[ "$(grep -cx "a was asked" "$T/said")" = 1 ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
-	expect_in_log 'the previous master was killed'
 }
 
 @test "after the death of a master, a process without its environment gets the stop signal of its app" {
@@ -198,7 +195,6 @@ END
 	[ -e "$T/told" ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
-	expect_in_log 'the previous master was killed'
 }
 
 # As a program does that deploys others.

@@ -160,7 +160,6 @@ busy() {
 	mkdir "$T/bin"
 	cp "$top_builddir/broodd" "$T/bin/"
 	export PATH=$T/bin:$PATH
-	expect_in_log 'node_preload = yes, but'
 	free_port
 	web "node app.js" < /dev/null
 	start_master
@@ -237,7 +236,6 @@ answered_by_all() {
 			response.end(`${process.pid}\n`);
 		}).listen({port: Number(process.env.PORT), exclusive: true});
 	END
-	expect_in_log 'EADDRINUSE|exit 1|without Node.s cluster'
 	start_master
 	retry_until 20 logged "to share it, use listen = \*:$PORT and take = bind"
 	stop_master
@@ -295,7 +293,6 @@ answered_by_all() {
 	# What runs goes on.
 	sed -i 's/^command.*/command = node app.js/' "$CONF"
 	start_master
-	expect_in_log 'npm is itself a Node.js program'
 	sed -i 's/^command.*/command = npm start/' "$CONF"
 	run -78 ctl reload web
 	get /

@@ -101,7 +101,6 @@ sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 	b=$PORT
 	free_port
 	c=$PORT
-	expect_in_log 'listen: '
 	node_web 2 "[[\"http\",$a],[\"http\",$b,\"127.0.0.1\"],[\"http\",0],[\"http\",0],[\"http\",\"$socket\"],[\"udp4\",$c,\"127.0.0.1\"],[\"http\",{\"fd\":3}],[\"http\",$b,\"127.0.0.1\"],[\"http\",$a,\"192.0.2.1\"],[\"http2\",{\"port\":$c,\"host\":\"127.0.0.1\",\"backlog\":9}],[\"http\",\"\\u0000brood-$a\"]]"
 	retry_until 20 said 22 '[0-9]+ '
 	retry_until 20 said 2 "0 .*:$a}"
@@ -157,7 +156,6 @@ is_replaced() {
 
 @test "who waits at a worker that hangs is served by others, and so is who comes later" {
 	KEYS="listen = 127.0.0.1:$PORT" node_web 4 "[[\"http\",$PORT]]"
-	expect_in_log 'not accepting connections|did not|stalled'
 	block first
 	retry_until 20 passed_by
 	[ "$(wc -l < "$T/answers")" = 25 ]
@@ -169,7 +167,6 @@ is_replaced() {
 @test "the watchdog replaces a worker that hangs" {
 	KEYS="listen = 127.0.0.1:$PORT
 watchdog = 3s" node_web 2 "[[\"http\",$PORT]]"
-	expect_in_log 'not accepting connections|did not|stalled|watchdog|ABRT|SIG|exit|signal'
 	curl -sS --max-time 60 "http://127.0.0.1:$PORT/hang" > /dev/null 2>&1 3>&- &
 	PIDS+=("$!")
 	retry_until 60 is_replaced
@@ -180,7 +177,6 @@ watchdog = 3s" node_web 2 "[[\"http\",$PORT]]"
 
 @test "connections that wait at a killed worker are nobody's loss" {
 	KEYS="listen = 127.0.0.1:$PORT" node_web 2 "[[\"http\",$PORT]]"
-	expect_in_log 'signal|SIGKILL|not accepting connections'
 	# One after the other: what is inside the killed may be lost, and that is one each time.
 	stdbuf -oL curl -s --max-time 60 -H 'Connection: close' -o /dev/null -w '%{http_code}\n' \
 		"http://127.0.0.1:$PORT/id?[1-2000]" > "$T/codes" 2> /dev/null 3>&- &

@@ -40,7 +40,6 @@ ask() {
 
 @test "one handle is out at a time, and is sent again when it did not arrive" {
 	web 1 gate "$PORT"
-	expect_in_log 'listen: Address already in use'
 	retry_until 20 has_said 'at last 4'
 	said
 	diff - <(said) << END
@@ -108,7 +107,6 @@ END
 
 @test "a connection that was given to a worker that dies, or sleeps, goes to another" {
 	KEYS='balance = dispatch' web 2 dying "$PORT"
-	expect_in_log 'SIGKILL'
 	pid=$(worker 0)
 	touch dying.0
 	for i in {1..50}; do
@@ -138,7 +136,6 @@ both_serve() {
 	KEYS="listen = 127.0.0.1:$PORT
 sockets = own
 watchdog = 0" web 3 serve "$PORT"
-	expect_in_log 'not accepting connections'
 	touch stalled.1
 	ask 60
 	[ "$(wc -l < "$T/answers")" = 60 ]

@@ -55,7 +55,6 @@ all_serve() {
 @test "who says WATCHDOG=1 and then falls silent is aborted; who never said it is not" {
 	need python3
 	web_conf "" "watchdog = 5s"
-	expect_in_log "web\.0"
 	start_master
 	retry_until 20 all_serve
 	pid=$(worker 0) other=$(worker 1)
@@ -74,7 +73,6 @@ all_serve() {
 @test "WATCHDOG=trigger aborts at once, and WATCHDOG_USEC= makes a promise" {
 	need python3
 	web_conf ""
-	expect_in_log "web\.[01]"
 	start_master
 	retry_until 20 all_serve
 	pid=$(worker 0)
@@ -298,7 +296,6 @@ END
 	id=$(grep ^unique_id= "$T/web.1.0")
 	[[ $id =~ ^unique_id=[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$ ]]
 	kill -KILL "$(worker 0)"
-	expect_in_log "web\.0"
 	retry_until 20 grep -qx restart_time=1 "$T/web.1.0"
 	[ "$(grep ^unique_id= "$T/web.1.0")" != "$id" ]
 	run -0 ctl scale first 5

@@ -107,7 +107,6 @@ none_runs() {
 }
 
 @test "a program that does not listen has no spares, and is none the less ready" {
-	expect_in_log 'gave up on this spare'
 	echo 'setInterval(() => {}, 1000)' > "$T/idle.js"
 	write_conf << END
 [app:web]

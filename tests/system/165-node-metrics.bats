@@ -162,7 +162,6 @@ scraped() {
 	request 1 /fail
 	retry_until 20 has_counted 3 1
 	old=$(ctl pid)
-	expect_in_log 'was killed'
 	kill -KILL "$old"
 	request 1 /fail
 	retry_until 20 other_master "$old"
@@ -197,7 +196,6 @@ traffic() {
 	ctl reload --no-wait web
 	retry_until 20 app_is .hold.kind probation
 	echo 200 > "$T/status"
-	expect_in_log 'was killed'
 	kill -KILL "$(ctl pid)"
 	traffic
 	retry_until 30 logged 'rose from 0.0% \(0 of [0-9]+\) to 100.0% .*previous version'

@@ -158,7 +158,6 @@ has_queued_client() {
 		is_refused 127.0.0.2
 		stop_master
 	done
-	expect_in_log 'not ready within'
 }
 
 @test "a crashed worker comes back beside a sibling although the files now name another host" {
@@ -173,7 +172,6 @@ has_queued_client() {
 	old=$(worker 0)
 	kill -KILL "$old"
 	retry_until 90 serves_anew 0 "$old"
-	expect_in_log 'not ready within'
 }
 
 # Vite locks its project, so it cannot run beside an old worker in a reload.

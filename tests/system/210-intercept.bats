@@ -84,7 +84,6 @@ END
 	app_conf "python3 $BINDS threads 127.0.0.1 $PORT"
 	launch_master
 	log_has 'Address already in use'
-	expect_in_log 'exit 1|next start|Traceback|OSError|start_failed|failed'
 }
 
 @test "another user gets no port that it could not have opened, unless the configuration names it" {
@@ -94,7 +93,6 @@ END
 	app_conf "/usr/bin/python3 $T/binds.py threads 127.0.0.1 80" "user = nobody"
 	launch_master
 	log_has 'the app'\''s user is not permitted to listen on it; set'
-	expect_in_log '.'
 }
 
 @test "the keeper outlives a master that is killed, and ends with the last worker" {
@@ -193,7 +191,6 @@ orphans = keep"
 	kill -CONT "$MASTER"
 	retry_until 20 ready_is 2
 	log_count_is 'the keeper exited' 1
-	expect_in_log 'keeper'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

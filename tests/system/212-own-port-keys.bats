@@ -113,7 +113,6 @@ try_all() {
 	[[ $output == *"500 No"* ]]
 	[ "$(get / "$own")" = "$before" ]
 	brood shutdown -i web
-	expect_in_log .
 }
 
 @test "ready = http sends no request to a later worker that it then abandons" {
@@ -150,5 +149,4 @@ END
 	run_failing brood start -a other --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
 	[[ $output == *"in use"*"choose one with listen"* ]]
 	brood shutdown -i web
-	expect_in_log .
 }

@@ -153,7 +153,6 @@ END
 	[ "$(get /)" = lo ]
 	log_has 'cannot be shared between workers \(SO_BINDTODEVICE\)'
 	log_count_is 'cannot be shared between workers' 1
-	expect_in_log 'cannot be shared'
 }
 
 @test "a port in another network namespace is not opened on the host" {
@@ -254,7 +253,6 @@ END
 	retry_until 20 eval '[ "$(pids)" != "$killed" ] && ready_is 1'
 	serves "$main"
 	retry_until 20 addresses_are 2
-	expect_in_log 'KILL|leftover|left [0-9]+ process'
 }
 
 @test "a program between bind() and listen() gets its socket from an upgraded master" {
@@ -297,7 +295,6 @@ END
 	kill -USR1 "$(pids)"
 	retry_until 30 eval "curl -s -m 1 http://127.0.0.1:$PORT/; [ \$? = 7 ]"
 	serves "$main"
-	expect_in_log 'stall|blocked'
 }
 
 @test "each run of a scheduled job can listen on another port" {
@@ -350,7 +347,6 @@ END
 	start_master
 	log_has 'false EADDRINUSE'
 	log_has 'true bound'
-	expect_in_log 'already in use'
 }
 
 @test "after a crash, a worker that listens on another port is ready" {
@@ -363,7 +359,6 @@ END
 	kill -KILL "$(pids)"
 	retry_until 20 serves
 	retry_until 20 ready_is 1
-	expect_in_log KILL
 }
 
 serves_pid() {
@@ -383,7 +378,6 @@ while not os.path.exists("go"):
     time.sleep(0.05)
 runpy.run_path(sys.argv.pop(1))
 END
-	expect_in_log 'exit 1'
 	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $PORT" "directory = $T"
 	start_master
 	retry_until 30 test -e waiting

@@ -107,7 +107,6 @@ END
 	rm web.sock
 	run -0 ctl reload
 	curl -sSf -m 20 --unix-socket web.sock http://localhost/
-	expect_in_log 'was removed'
 }
 
 @test "brood start --set user= gives the worker that user's HOME, also after --update-env" {

@@ -99,7 +99,6 @@ END
 	[ "$(stat -c %a app.sock)" = 660 ]
 	ctl shutdown
 	[ -z "$(find . -maxdepth 1 -type s)" ]
-	expect_in_log .
 }
 
 @test "a deleted socket file comes back, also after an upgrade and with its spare link gone" {
@@ -114,7 +113,6 @@ END
 	retry_until 20 left_all
 	is_served
 	ctl shutdown
-	expect_in_log 'was removed'
 }
 
 @test "several workers share the socket, in a container too, and survive a killed master" {
@@ -129,7 +127,6 @@ END
 	reloads_without_loss
 	is_served
 	ctl shutdown
-	expect_in_log .
 }
 
 @test "a program that binds the path of listen gets the master's socket" {
@@ -210,7 +207,6 @@ END
 	run_failing ctl reload
 	[ "$(ask)" = ok ]
 	ctl shutdown
-	expect_in_log .
 }
 
 @test "a static program, started by a script, can delete any file but that of its socket" {
@@ -273,7 +269,6 @@ END
 	run_failing ctl reload
 	[ "$(pids)" = "$before" ]
 	ctl shutdown
-	expect_in_log .
 }
 
 # The request outlasts the three seconds after which a server that drains would get its signal.
@@ -342,7 +337,6 @@ END
 	php_says blog.sock blog-second
 	[ "$(json_of '.apps[0].crashes' status)" = 1 ]
 	ctl shutdown
-	expect_in_log .
 }
 
 @test "a socket in a directory that each release links to outlives the first release and an upgrade" {
@@ -371,7 +365,6 @@ END
 		ctl shutdown
 		[ -z "$(ls -A "$NAME/shared")" ]
 	done
-	expect_in_log .
 }
 
 # survives_own_unlink [OPTION...]
@@ -393,7 +386,6 @@ END
 	[ "$(stat -c %a app.sock)" = 660 ]
 	ctl shutdown
 	[ -z "$(find . -maxdepth 1 -type s)" ]
-	expect_in_log SIGKILL
 }
 
 @test "a Node.js app that deletes its socket file before it listens survives a crash and a reload" {

@@ -123,7 +123,6 @@ END
 	# shellcheck disable=SC2059
 	printf "${section}no_new_privs = no\n" allowed "$T/calls" >> "$T/apps"
 	write_conf < "$T/apps"
-	expect_in_log no_new_privs
 	start_master
 	for name in capable setuid calls; do
 		retry_until 20 has_event privileges_denied $name
@@ -167,7 +166,6 @@ listen = none
 restart = on-failure
 ready = delay:50ms
 END
-	expect_in_log keeper
 	start_master_unready
 	retry_until 20 ready_is 1
 	retry_until 20 ready_is 1 once
@@ -187,7 +185,6 @@ command = sh -c 'echo "A server is already running. Check tmp/pids/server.pid." 
 workers = 1
 restart = never
 END
-	expect_in_log 'exit 1|PID file|fail'
 	launch_master
 	log_has 'run `bundle exec puma`'
 }
@@ -288,5 +285,4 @@ END
 	[ "$(pids)" = "$before" ]
 	kill -USR1 "$server"
 	log_has 'draining on its own'
-	expect_in_log .
 }

@@ -105,7 +105,6 @@ from_a_file() {
 
 under_each_way() {
 	COMMAND=("$@")
-	expect_in_log 'was killed'
 	from_shell "$@"
 	mv seen alone
 	from_the_command_line

@@ -229,7 +229,6 @@ END
 	start_master
 	retry_until 20 is 200 /readyz
 	stop_master
-	expect_in_log 'the previous master was killed'
 }
 
 @test "brood-httpd says what is wrong on its command line" {

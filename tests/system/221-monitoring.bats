@@ -105,5 +105,4 @@ END
 	grep -q '^brood_log_lines_total.*slot="0"} 40[0-9]$' samples
 	awk '$1 ~ /^brood_.*_total/ { if ($2 < last[$1]) { print $0, "was", last[$1]; fell = 1 } last[$1] = $2 }
 		END { exit fell }' samples
-	expect_in_log .
 }

@@ -60,7 +60,6 @@ ask() {
 }
 
 @test "a reload names handover = after if the node name is taken, and never advises a restart" {
-	expect_in_log .
 	start_web 'node app.js' '[env:web]' "MAIN = $MAIN"
 	touch broken
 	run -1 ctl reload
@@ -74,7 +73,6 @@ ask() {
 @test "a Node.js server with exclusive or reusePort is reloaded like any other" {
 	local option before
 
-	expect_in_log .
 	for option in exclusive reusePort; do
 		start_web 'node app.js' 'handover = auto' '[env:web]' "MAIN = $MAIN" \
 			"OPTIONS = {\"$option\": true}"
@@ -92,7 +90,6 @@ ask() {
 }
 
 @test "a release whose health check keeps answering 500 fails with its error" {
-	expect_in_log .
 	start_web 'node app.js' 'ready = http:/' 'probe_timeout = 1m' '[env:web]' "MAIN = $MAIN"
 	sed -i "s/r.end(.*))$/(console.error('no such view'), r.writeHead(500).end()))/" app.js
 	run -1 ctl reload
@@ -116,7 +113,6 @@ ask() {
 }
 
 @test "a prefork server whose children keep dying fails with their error" {
-	expect_in_log .
 	cat > server.py <<- END
 		import os, socket, time
 		server = socket.socket()
@@ -140,7 +136,6 @@ ask() {
 }
 
 @test "so does a well-known one on a UNIX socket" {
-	expect_in_log .
 	cat > unicorn <<- END
 		import os, socket
 		server = socket.socket(socket.AF_UNIX)

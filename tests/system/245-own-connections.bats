@@ -66,7 +66,6 @@ has_new_master() {
 @test "a worker answers itself in a reload, a restart, after a crash and when scaling" {
 	local command
 
-	expect_in_log .
 	for command in 'python3 app.py' 'node app.js' 'sh -c "env python3 app.py; exit"' 'sh -c "node app.js; exit"'; do
 		start_web "$command" 'workers = 1' 'ready = http:/health'
 		ctl reload
@@ -88,7 +87,6 @@ has_new_master() {
 @test "clients stay with the old worker, across an upgrade and a killed master" {
 	local old master
 
-	expect_in_log .
 	NAME=web
 	MAIN=$PORT brood start -a web -n 1 --set ready=http:/health --set ready_timeout=10m -- python3 app.py 3>&-
 	old=$(ask)

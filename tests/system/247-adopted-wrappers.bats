@@ -7,7 +7,6 @@ load ../lib/state
 setup() {
 	common_setup
 	need jq
-	expect_in_log 'was killed'
 	# Finishes its job after TERM, once the file "finish" exists.
 	cat > job.sh <<- 'END'
 		trap 'echo asked >> order' TERM

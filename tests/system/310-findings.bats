@@ -119,7 +119,6 @@ orphans = keep"
 	await_findings skipped_runs
 	shown_everywhere 'running for .* skipped'
 	kill -KILL "$MASTER"
-	expect_in_log 'was killed'
 	retry_until 30 master_is_not "$MASTER"
 	await_findings skipped_runs
 	touch finish

@@ -70,7 +70,6 @@ hold() {
 	PIDS+=("$!")
 	retry_until 20 slowest_is "GET /api/hang/2 true"
 	why_is .failed_request.request "GET /api/fail/2"
-	expect_in_log 'SIGKILL|exit 137'
 	kill -KILL "$(get /api/pid)"
 	retry_until 20 slowest_is "GET /api/hang/2 false"
 }

@@ -27,7 +27,6 @@ END
 	: > "$T/app.sh"
 	configure
 	start_master
-	expect_in_log 'exit 1'
 	echo "$FATAL" > "$T/app.sh"
 	run -1 ctl reload web
 	[[ $output == *"| Warning: old module"*"standard output:"*"| FATAL no database"* ]]
