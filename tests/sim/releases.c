@@ -162,12 +162,12 @@ check_jobs_follow(struct sim *s, const struct app *a, uint64_t code)
 	}
 }
 
-/* Returns true if a restart of `now` has to drop `previous`. */
+/* Returns true if starting `now` again has to drop `previous`. */
 static bool
-is_overwritten_by(const struct release_id *previous, const struct release_id *now)
+is_overwritten_by(const struct release_id *previous, const struct release_id *now, bool is_restart)
 {
 	return previous->place == now->place &&
-	       (previous->code == now->code || previous->variables != now->variables);
+	       (!is_restart || previous->code == now->code || previous->variables != now->variables);
 }
 
 /* Another generation has become the one that served. */
@@ -186,11 +186,11 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
 		return;
 	if (previous && previous->release.number == seen->previous &&
-	    is_overwritten_by(&previous->release, &seen->served_id))
+	    is_overwritten_by(&previous->release, &seen->served_id, l->is_restart))
 		wrong(s,
 		    "a deploy with equal settings has kept a previous release in the same place");
 	if (!previous && seen->previous != 0 && seen->ports == a->served->ports &&
-	    !is_overwritten_by(&seen->previous_id, &seen->served_id))
+	    !is_overwritten_by(&seen->previous_id, &seen->served_id, l->is_restart))
 		wrong(s, "a restart has dropped a previous release that is intact");
 	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&
 	                              seen->previous_id.place == l->release.place;
@@ -369,6 +369,8 @@ releases_before_step(struct sim *s, const struct event *ev)
 	const struct app *app = ev->kind == EVENT_VERIFIED ? core_find_app(s->core, ev->app) : NULL;
 	struct releases_watch *w = &s->releases;
 
+	if (ev->kind == EVENT_RESTART)
+		((struct launch *)ev->target.launch)->is_restart = true;
 	w->replies = 0;
 	memset(w->jobs, 0, sizeof(w->jobs));
 	for (const struct app *a = s->core->apps; a; a = a->next)

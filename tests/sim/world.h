@@ -58,6 +58,7 @@ struct launch {
 	unsigned failures; /* of its release command */
 	struct release_id release;
 	enum intent intent;
+	bool is_restart; /* it came with EVENT_RESTART */
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
 	enum manner manner;

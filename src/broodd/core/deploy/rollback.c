@@ -177,13 +177,13 @@ is_in_same_place(const struct generation *a, const struct generation *b)
 	return a && b && a->release.place == b->release.place;
 }
 
-/* Returns true if new code in the place of g makes the app's previous release useless. One with a file of its own,
- * such as shop-1.1.jar, can still be restored, unless its variables differ: they may be revoked secrets. */
+/* Returns true if new code in the place of g makes the app's previous release useless. A restart keeps one with
+ * a file of its own, such as shop-1.1.jar, unless its variables differ: they may be revoked secrets. */
 static bool
 loses_previous(const struct app *a, const struct generation *g)
 {
 	return is_in_same_place(a->previous, g) && is_in_same_place(a->served, g) &&
-	       (a->previous->release.code == a->served->release.code ||
+	       (!g->is_restart || a->previous->release.code == a->served->release.code ||
 	           a->previous->release.variables != a->served->release.variables);
 }
 

@@ -6,7 +6,7 @@
  *              that one is starting, has failed to start, or belongs to a deploy that is not over.
  *   previous   the last generation of the release before that. Only another release moves it. If it is in
  *              the same place, a deploy with equal settings drops it, because that may have brought new code.
- *              It stays if it has another script or program, and the same variables.
+ *              A restart keeps it if it has another script or program, and the same variables.
  *   rejected   code that a failed operation or a rollback has turned down (rejection.h). An app drops its
  *              entry when it serves that code, and a deploy of the whole project drops those of all apps.
  *

@@ -223,8 +223,10 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		return -ENOMEM;
 	if (t && !(target = generation_new(t, a->last_number + 1)))
 		return -ENOMEM;
-	if (t)
+	if (t) {
 		target->brought.number = args->deploy;
+		target->is_restart = kind == OP_RESTART;
+	}
 	if (args->deploy != 0)
 		rollback_touch(a);
 	if (t && t->same_ports && a->generation)

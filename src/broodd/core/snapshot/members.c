@@ -227,6 +227,7 @@ static const struct member generation_rows[] = {
     SAVED("brought", brought.number),
     SAVED("brought_back", brought.is_rollback),
     BOUNDED("intent", intent, INTENT_DEPLOY_ALL),
+    SAVED("restart", is_restart),
     SAVED("retries", retries),
     SAVED("may_move", may_move),
     SAVED("boot_us", boot_us),
