@@ -180,10 +180,9 @@ stays_job(const struct worker *w)
 
 	if (!app->listen_none || requirement_needs_port(app) || w->app->kind == KIND_BINDS)
 		return false;
-	if (requirement_ignores_ports(app))
-		return true;
 	/* A job that is meant to finish, such as a migration, has neither copies nor a health check. */
-	if (!app->workers_auto && app->workers_n == 1 && !app->probe_argv)
+	if (app->restart != RESTART_ALWAYS && !app->workers_auto && app->workers_n == 1 &&
+	    !app->probe_argv)
 		return true;
 	return !conf_app_runs_once(app) && (app->handover != HANDOVER_BESIDE || w->ready_us != 0);
 }

@@ -129,7 +129,7 @@ may_await_itself(const struct worker *w)
 	       (app_count_ready(w->app) == 0 || w->startup.wait == WAIT_SETTLE);
 }
 
-/* The master reports a job's port if it comes through Node's cluster protocol, or if the app was a server before. */
+/* With listen = none, a port may be required, but is not enough: it may only serve metrics. */
 static bool
 has_only_side_port(const struct worker *w)
 {
