@@ -204,6 +204,16 @@ retry_awaits_migration(const struct app *a, const struct op *op)
 	       !joins_attempt(a, op) && !interrupts_migration(a, op);
 }
 
+/* A command for one app must not fail a deploy: the other apps would go back, and this one would not. */
+static bool
+may_supersede(const struct op *op, const struct op *head)
+{
+	if (head->step.undoes)
+		return !is_routine(op);
+	return head->step.stage == STAGE_NONE || op->step.stage != STAGE_NONE ||
+	       op->kind == OP_ROLLBACK;
+}
+
 const struct op *
 retry_find_replacement(const struct app *a)
 {
@@ -211,8 +221,7 @@ retry_find_replacement(const struct app *a)
 	    is_migrating(a))
 		return NULL;
 	for (const struct op *op = a->ops->next; op; op = op->next)
-		if (makes_attempt(op) && !is_repetition(a, op) &&
-		    !(a->ops->step.undoes && is_routine(op)))
+		if (makes_attempt(op) && !is_repetition(a, op) && may_supersede(op, a->ops))
 			return op;
 	return NULL;
 }
