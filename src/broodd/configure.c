@@ -18,6 +18,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/operation.h"
 #include "broodd/api/changes.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
@@ -664,14 +665,15 @@ list_down_dependencies(const struct app *a, struct words *seen, struct words *ou
 	}
 }
 
-/* A start or a restart would otherwise wait out the back-off of the apps that come first. */
+/* A start or a restart would otherwise wait out the back-off of the apps that come first. An app that is up has no
+ * outage to end, and a retry may start a release that nobody has deployed. */
 static void
 retry_dependencies(struct loop *l, const char *app)
 {
 	const struct app *a = core_find_app(l->core, app);
 	struct words seen = {0}, names = {0};
 
-	if (a && a->generation)
+	if (a && a->generation && !app_keeps_release(a))
 		list_down_dependencies(a, &seen, &names);
 	for (size_t i = 0; i < names.len; i++)
 		retry_app(l, names.items[i]);

@@ -248,8 +248,7 @@ is_needed_first(const struct app *a, const struct conf_app *conf, bool has_moved
 	if (!is_running(a) || has_no_worker(a))
 		return true;
 	if (!is_kept_service(a, conf))
-		return migration_fits(a, conf) || (conf->release && has_moved) ||
-		       down_state_of(a) == DOWN_RETRYING;
+		return migration_fits(a, conf) || (conf->release && has_moved);
 	/* A job with redeploy = no runs again only if it has failed. */
 	return migration_fits(a, conf) && app_has_ended(a) && app_count_done(a) < a->target_len;
 }
