@@ -483,14 +483,18 @@ follow_sections(struct loop *l)
 
 /* Checks users, programs and directories of the apps that would be started or rolled out. */
 static int
-check_changed(const struct changes *changes, struct err *e)
+check_changed(const struct core *core, const struct changes *changes, struct err *e)
 {
 	const struct conf *conf = changes->conf;
 
-	for (size_t i = 0; i < conf->apps_len; i++)
-		if (changes_find(changes, conf->apps[i]->name) != CHANGE_KEEP &&
-		    launch_check(conf, conf->apps[i], geteuid() == 0, e) < 0)
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const struct conf_app *app = conf->apps[i];
+
+		if (changes_find(changes, app->name) != CHANGE_KEEP &&
+		    (target_check_command(core_find_app(core, app->name), app, e) < 0 ||
+		        launch_check(conf, app, geteuid() == 0, e) < 0))
 			return -EINVAL;
+	}
 	return 0;
 }
 
@@ -573,7 +577,7 @@ configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish,
 		r = select_apps(l, app, wish->apps, ret, e);
 	else
 		changes_widen(ret, l->core, wish->plan, app);
-	if (r < 0 || (check && (r = check_changed(ret, e)) < 0))
+	if (r < 0 || (check && (r = check_changed(l->core, ret, e)) < 0))
 		changes_done(ret);
 	return r;
 }

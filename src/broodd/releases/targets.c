@@ -144,6 +144,18 @@ check_mode(const struct app *running, const struct conf_app *app, const struct r
 	return 0;
 }
 
+int
+target_check_command(const struct app *running, const struct conf_app *app, struct err *e)
+{
+	if (!app->command_unset || !running || !running->generation || running->wanted == APP_GO ||
+	    strcmp(path_base(running->generation->conf->argv[0]), path_base(app->argv[0])) == 0)
+		return 0;
+	return err_set(e, -EINVAL,
+	    "app %s: `command` is missing, so the demo server would replace the app; restore that "
+	    "line, or delete the whole section to remove the app",
+	    app->name);
+}
+
 static unsigned
 count_sockets(const struct loop *l, const struct conf_app *app)
 {
@@ -216,6 +228,8 @@ target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 	bool rests;
 	int r;
 
+	if ((r = target_check_command(running, app, e)) < 0)
+		return r;
 	if (running && (r = check_mode(running, app, wish, e)) < 0)
 		return r;
 	release = release_choose(l, conf, app, wish->is_automatic, &rests);

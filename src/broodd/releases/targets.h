@@ -9,6 +9,7 @@
 
 #include "broodd/core/event.h"
 
+struct app;
 struct changes;
 struct conf;
 struct err;
@@ -20,6 +21,10 @@ struct targets {
 	struct app_past *pasts; /* that the items point to */
 	size_t len;
 };
+
+/* Returns -EINVAL, with e, if the section app would replace the program of `running` with the demo server because
+ * it has no `command`. Otherwise returns 0. running may be NULL. */
+int target_check_command(const struct app *running, const struct conf_app *app, struct err *e);
 
 /* The next three functions return 0, or a negative errno with e. The launches that they prepare belong to the
  * caller until the core has taken the event. */

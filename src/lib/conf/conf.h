@@ -200,6 +200,7 @@ struct conf_app {
 	size_t listen_len;
 	bool listen_none;		/* listen = none: it serves no address */
 	bool splits_data; /* it is a database, and each worker would have a part of the data */
+	bool command_unset; /* then argv runs the demo server */
 	bool restart_limit_unset; /* then an app that has served is never given up */
 	struct conf_listen *offer;	/* opened where that is possible, for programs that take it; NULL */
 	enum conf_balance balance;

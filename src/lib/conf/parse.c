@@ -269,6 +269,7 @@ set_hello(struct load *l, struct conf_app *app)
 		return -ENOMEM;
 	app->argv[0] = memcpy(app->argv + 2, path, len);
 	app->argv[1] = NULL;
+	app->command_unset = true;
 	return 0;
 }
 

@@ -45,7 +45,7 @@ struct backoff {
 	unsigned boot_run; /* deaths before ready in a row */
 	unsigned failed_run; /* the same, with those within min_uptime */
 	unsigned memory_run; /* workers in a row that soon outgrew max_memory */
-	bool is_waived; /* the slot would have given up if its app had not served (giveup.h) */
+	bool is_waived; /* the slot keeps trying despite a reason to give up (giveup.h) */
 	struct boot_budget boot;
 };
 
