@@ -10,7 +10,10 @@ BATS_LOG_DRIVER = $(tap_driver)
 TAP_LOG_DRIVER = $(tap_driver)
 
 # bats runs under corral, which adopts what a test leaves behind and ends it.
-BATS_LOG_COMPILER = tests/lib/corral $(BATS)
+BATS_LOG_COMPILER = $(bats_filter) tests/lib/corral $(BATS)
+if !HAVE_LLHTTP
+bats_filter = $(top_srcdir)/tests/portability/without-llhttp
+endif
 AM_BATS_LOG_FLAGS = --tap
 TAP_LOG_COMPILER = $(SHELL)
 LOG_COMPILER = $(top_srcdir)/tests/lib/check-tap
@@ -44,7 +47,7 @@ LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/090-load.tap $
 endif
 
 EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h \
-	tests/unit/steady_clock.h
+	tests/unit/steady_clock.h tests/portability/without-llhttp
 include tests/lib/local.mk
 # The simulator takes longer than any unit test, so it starts before them.
 include tests/sim/local.mk

@@ -27,4 +27,5 @@ install-exec-hook:
 	rm -f $(DESTDIR)$(pkglibexecdir)/brood-*.la
 uninstall-hook:
 	rm -f $(DESTDIR)$(pkglibexecdir)/brood-*.so
+	-rmdir $(DESTDIR)$(postgresexampledir) $(DESTDIR)$(examplesdir) $(DESTDIR)$(docdir)/examples 2>/dev/null
 	-rmdir $(DESTDIR)$(pkglibexecdir) $(DESTDIR)$(docdir) 2>/dev/null

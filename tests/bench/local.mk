@@ -1,7 +1,10 @@
 # Long runs, not part of "make check": soak loads and kills, bench measures.
 # soak fails when a promise is broken. bench prints a missed goal, and fails only if it cannot measure.
-check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/ping tests/bench/plain_worker \
+check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/plain_worker \
 	tests/bench/serial_worker tests/bench/sleeper tests/bench/take_worker tests/bench/threads tests/bench/turns
+if HAVE_LLHTTP
+check_PROGRAMS += tests/bench/ping
+endif
 tests_bench_load_LDADD = -lm
 tests_bench_ping_LDADD = $(SERVICE_LIBS)
 tests_bench_threads_LDADD = $(RUNTIME_LIBS)

@@ -72,13 +72,17 @@ tests_fuzz_fuzz_worker_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_fuzz_fuzz_worker_LDADD = $(WORKER_LIBS)
 tests_fuzz_fuzz_worker_LDFLAGS = $(fuzz_ldflags)
 
+if HAVE_LLHTTP
 FUZZ_TARGETS += tests/fuzz/fuzz_http
+endif
 tests_fuzz_fuzz_http_SOURCES = tests/fuzz/fuzz_http.c tests/lib/httpbed.c tests/lib/httpbed.h $(fuzz_driver)
 tests_fuzz_fuzz_http_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_fuzz_fuzz_http_LDADD = $(HTTP_LIBS)
 tests_fuzz_fuzz_http_LDFLAGS = $(fuzz_ldflags)
 
+if HAVE_LLHTTP
 FUZZ_TARGETS += tests/fuzz/fuzz_response
+endif
 tests_fuzz_fuzz_response_SOURCES = tests/fuzz/fuzz_response.c $(fuzz_driver)
 tests_fuzz_fuzz_response_CPPFLAGS = $(http_cppflags)
 tests_fuzz_fuzz_response_LDADD = $(HTTP_LIBS)

@@ -215,6 +215,7 @@ EXTRA_DIST += tests/lib/state.bash \
 check_PROGRAMS += tests/system/next_runs
 tests_system_next_runs_LDADD = $(BASE_LIBS)
 
+if HAVE_LLHTTP
 check_PROGRAMS += tests/system/hang_worker
 tests_system_hang_worker_SOURCES = tests/system/programs/hang/worker.c
 tests_system_hang_worker_LDADD = $(SERVICE_LIBS)
@@ -222,6 +223,7 @@ tests_system_hang_worker_LDADD = $(SERVICE_LIBS)
 check_PROGRAMS += tests/system/service_worker
 tests_system_service_worker_SOURCES = tests/system/programs/service.c
 tests_system_service_worker_LDADD = $(SERVICE_LIBS)
+endif
 
 check_PROGRAMS += tests/system/bind_cases
 tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)

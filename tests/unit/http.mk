@@ -18,6 +18,8 @@ tests_unit_check_http_life_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
 tests_unit_check_http_stream_SOURCES = tests/unit/check_http_stream.c $(httpbed)
 tests_unit_check_http_stream_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_http_stream_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
+if HAVE_LLHTTP
 check_PROGRAMS += $(http_checks)
 UNIT_TESTS += $(http_checks)
+endif
 endif

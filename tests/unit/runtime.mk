@@ -9,7 +9,6 @@ runtime_checks = \
 	tests/unit/check_pool \
 	tests/unit/check_port \
 	tests/unit/check_sched \
-	tests/unit/check_service_threads \
 	tests/unit/check_stack \
 	tests/unit/check_steal \
 	tests/unit/check_sync \
@@ -17,6 +16,9 @@ runtime_checks = \
 	tests/unit/check_thread \
 	tests/unit/check_turn \
 	tests/unit/check_wait
+if HAVE_LLHTTP
+runtime_checks += tests/unit/check_service_threads
+endif
 tests_unit_check_await_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_chan_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_child_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)

@@ -2,9 +2,11 @@
 if HAVE_CHECK
 worker_checks = \
 	tests/unit/check_json \
-	tests/unit/check_service \
 	tests/unit/check_worker \
 	tests/unit/check_worker_accept
+if HAVE_LLHTTP
+worker_checks += tests/unit/check_service
+endif
 tests_unit_check_json_LDADD = $(WORKER_LIBS) $(CHECK_LIBS)
 tests_unit_check_service_LDADD = $(SERVICE_LIBS) $(CHECK_LIBS)
 tests_unit_check_worker_SOURCES = tests/unit/check_worker.c tests/unit/worker_support.h
