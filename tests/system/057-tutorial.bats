@@ -27,6 +27,28 @@ teardown() {
 	follow_page README.md
 }
 
+@test "README.md: the libbrood server" {
+	need pkg-config
+	# The page expects an installed library. These wrappers point it at the build tree.
+	cat > "$T/bin/cc" <<- END
+		#!/bin/sh
+		PATH='${PATH#"$T/bin:"}' exec $CC $BUILD_CFLAGS -Wl,-rpath,'$top_builddir/.libs' "\$@"
+	END
+	cat > "$T/bin/pkg-config" <<- END
+		#!/bin/sh
+		exec '$(command -v pkg-config)' --define-variable=libdir='$top_builddir/.libs' \\
+			--define-variable=includedir='$top_srcdir/src/libbrood' "\$@"
+	END
+	chmod +x "$T/bin/cc" "$T/bin/pkg-config"
+	hash -r
+	install -D "$top_builddir/contrib/brood.pc" .local/lib/pkgconfig/brood.pc
+	# The example has a port of its own, so that a reader can leave it running.
+	sed 's/8081/8080/' "$top_srcdir/README.md" > README.md
+	top_srcdir=$PWD follow_page README.md libbrood
+	retry_until 30 page_prints 'brood history' 'SIGHUP.* reload .* ok'
+	[ "$(get /)" = hello ]
+}
+
 # Installs the version of PM2 that the README names, once per build tree.
 need_pm2() {
 	local version dir
