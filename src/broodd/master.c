@@ -15,6 +15,7 @@
 #include "lib/util/err.h"
 #include "lib/log/log.h"
 #include "lib/util/str.h"
+#include "lib/util/uvinit.h"
 #include "broodd/control/control.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/core.h"
@@ -555,7 +556,7 @@ loop_main(const struct loop_options *options, struct conf *conf)
 	int code = 71, r;
 
 	watchers_init();
-	r = uv_loop_init(&l.uv);
+	r = uvinit_loop(&l.uv, uv_loop_init, uv_version());
 	if (r < 0) {
 		log_error("start_failed", NULL, "event loop: %s", strerror(-r));
 		conf_unref(conf);

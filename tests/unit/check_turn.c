@@ -434,6 +434,62 @@ START_TEST(somebody_else_may_sleep)
 }
 END_TEST
 
+static uint64_t woke_ms;
+
+static void
+oversleeps(struct brood_loop *l, int timeout_ms, void *arg)
+{
+	(void)l, (void)timeout_ms, (void)arg;
+	(void)poll(NULL, 0, 30);
+	woke_ms = uv_hrtime() / 1000000;
+}
+
+static void
+checks_clock(uv_prepare_t *prepare)
+{
+	/* libuv may use a coarse clock, which lags by a few milliseconds. */
+	ck_assert_uint_ge(brood_now(loop) + 10, woke_ms);
+	uv_close((uv_handle_t *)prepare, NULL);
+}
+
+/* A worker accepts in the prepare phase, and counts the connection's timeout from the loop's clock. */
+START_TEST(clock_is_current_after_a_sleep_elsewhere)
+{
+	uv_prepare_t prepare;
+
+	loop_set_sleep(loop, oversleeps, NULL);
+	ck_assert_int_eq(uv_prepare_init(brood_uv(loop), &prepare), 0);
+	ck_assert_int_eq(uv_prepare_start(&prepare, checks_clock), 0);
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_uint_ne(woke_ms, 0);
+}
+END_TEST
+
+static void
+closes_pipe(uv_poll_t *p, int status, int events)
+{
+	(void)status, (void)events;
+	uv_close((uv_handle_t *)p, NULL);
+	close(pipe_fds[0]);
+}
+
+START_TEST(closed_descriptor_of_a_shared_file_does_not_wake_the_loop)
+{
+	struct pollfd backend = {.fd = uv_backend_fd(brood_uv(loop)), .events = POLLIN};
+	int shared;
+
+	ck_assert_int_eq(pipe(pipe_fds), 0);
+	shared = dup(pipe_fds[0]);
+	ck_assert_int_eq(write(pipe_fds[1], "x", 1), 1);
+	ck_assert_int_eq(uv_poll_init(brood_uv(loop), &pipe_poll, pipe_fds[0]), 0);
+	ck_assert_int_eq(uv_poll_start(&pipe_poll, UV_READABLE, closes_pipe), 0);
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_int_eq(poll(&backend, 1, 0), 0);
+	close(shared);
+	close(pipe_fds[1]);
+}
+END_TEST
+
 static void
 gives_back(struct brood_loop *l, void *arg)
 {
@@ -616,6 +672,8 @@ add_tests(TCase *c)
 	tcase_add_test(c, so_are_few_that_take_long);
 	tcase_add_test(c, lag_is_the_longest_turn_and_sleep_is_not_busy);
 	tcase_add_test(c, somebody_else_may_sleep);
+	tcase_add_test(c, clock_is_current_after_a_sleep_elsewhere);
+	tcase_add_test(c, closed_descriptor_of_a_shared_file_does_not_wake_the_loop);
 	tcase_add_test(c, sleep_is_taken_over_and_given_back_while_it_runs);
 	tcase_add_test(c, an_error_that_nobody_handles_ends_the_run);
 	tcase_add_test(c, threads_post_and_all_of_it_runs);

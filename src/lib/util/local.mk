@@ -52,5 +52,7 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/str.h \
 	src/lib/util/units.c \
 	src/lib/util/units.h \
+	src/lib/util/uvinit.c \
+	src/lib/util/uvinit.h \
 	src/lib/util/words.c \
 	src/lib/util/words.h

@@ -10,6 +10,7 @@
 
 #include "lib/util/loopwatch.h"
 #include "lib/util/mem.h"
+#include "lib/util/uvinit.h"
 #include "runtime/deadlock.h"
 #include "runtime/offload.h"
 #include "runtime/task.h"
@@ -38,7 +39,7 @@ open_loop(struct brood_loop *loop)
 
 	if (r < 0)
 		return r;
-	r = uv_loop_init(&loop->uv);
+	r = uvinit_loop(&loop->uv, uv_loop_init, uv_version());
 	if (r == 0) {
 		r = uv_async_init(&loop->uv, &loop->wake, on_wake);
 		if (r == 0)
@@ -337,8 +338,25 @@ on_prepare(uv_prepare_t *prepare)
 		deadlock_watch(loop);
 }
 
-/* uv_backend_timeout() is 0 while libuv has watchers that its epoll set does not know yet: the next
- * uv_run() hands them over. */
+int
+loop_sleep_ms(const struct brood_loop *loop)
+{
+#if UV_VERSION_HEX < 0x012c00
+	/* Before 1.44, uv_backend_timeout() ignores this queue. An empty one points to itself. */
+	if (loop->uv.watcher_queue[0] != loop->uv.watcher_queue)
+		return 0;
+#endif
+	return uv_backend_timeout(&loop->uv);
+}
+
+void
+loop_turn_nowait(struct brood_loop *loop)
+{
+	/* Since 1.45, libuv reads the clock only after the idle and prepare phases of such a turn. */
+	uv_update_time(&loop->uv);
+	(void)uv_run(&loop->uv, UV_RUN_NOWAIT);
+}
+
 static void
 sleep_elsewhere(struct brood_loop *loop)
 {
@@ -346,7 +364,7 @@ sleep_elsewhere(struct brood_loop *loop)
 	int timeout_ms;
 
 	uv_update_time(&loop->uv);
-	timeout_ms = uv_backend_timeout(&loop->uv);
+	timeout_ms = loop_sleep_ms(loop);
 	began_ns = uv_hrtime();
 	if (loop->is_watched)
 		loopwatch_sleep();
@@ -363,7 +381,7 @@ turn(struct brood_loop *loop)
 		(void)uv_run(&loop->uv, UV_RUN_DEFAULT);
 	} else {
 		sleep_elsewhere(loop);
-		(void)uv_run(&loop->uv, UV_RUN_NOWAIT);
+		loop_turn_nowait(loop);
 	}
 }
 

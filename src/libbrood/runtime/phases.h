@@ -132,6 +132,12 @@ void loop_look(struct brood_loop *loop, struct brood_loop_stats *ret);
 /* Milliseconds now, not as of the turn's beginning. */
 uint64_t loop_clock_ms(struct brood_loop *loop);
 
+/* For callers that sleep on uv_backend_fd() themselves. Returns how long they may, or -1 for no limit. It
+ * is 0 while libuv has descriptors to add to its epoll set, which the next turn does. */
+int loop_sleep_ms(const struct brood_loop *loop);
+/* Runs one turn after such a sleep, without blocking. */
+void loop_turn_nowait(struct brood_loop *loop);
+
 /* True: the calling thread has a loop, so it must not block. */
 bool loop_is_here(void);
 /* The loop of the calling thread, or NULL. */

@@ -137,8 +137,7 @@ loop_timeout_ms(struct brood_loop *loop)
 {
 	if (loop->ticks.n > 0 || loop->microtasks.n > 0)
 		return 0;
-	/* This is also 0 while libuv has descriptors to add to its epoll set. */
-	return uv_backend_timeout(&loop->uv);
+	return loop_sleep_ms(loop);
 }
 
 static void
@@ -423,7 +422,7 @@ poll_loop(struct carrier *c)
 	s->backlog_end = s->n_starts;
 	begin_block(s);
 	loop_run_queues(s->loop);
-	(void)uv_run(&s->loop->uv, UV_RUN_NOWAIT);
+	loop_turn_nowait(s->loop);
 	end_block(s);
 	s->polling = NULL;
 }
