@@ -50,11 +50,50 @@ suite_skips() {
 	[ ! -e tree/build ]
 }
 
-@test "without a package of llhttp, it names the alternatives and installs nothing" {
-	stub apt-cache 'exit 100'
+@test "a cloud image's user installs packages through sudo, which would ask for a password with -v" {
+	stub id 'echo 1000'
+	stub sudo '[ "$1" != -v ] && echo "$*" >> sudo-calls && exec "$@"'
 	run -1 tree/contrib/quickstart install "$T/prefix"
-	[[ $output == *--with-llhttp*"portable archive"* ]]
-	run -1 grep install apt-calls
+	grep 'apt-get .* install .* libuv1-dev' sudo-calls
+}
+
+@test "without a package of llhttp, the rest is installed and checked, and the demo fails at once" {
+	need make
+	stub apt-cache 'exit 100'
+	suite_skips 'built without llhttp'
+	install bin/dpkg-query tree/configure
+	install bin/dpkg-query tree/build/config.status
+	echo 'configure:1: the demo and libbrood are left out: install llhttp' > tree/build/config.log
+	run -1 tree/contrib/quickstart run
+	[[ $output == *"the demo needs llhttp"* && $output != *"==> make"* ]]
+	grep 'install .* libuv1-dev' apt-calls
+	run -1 grep llhttp apt-calls
+	run -0 tree/contrib/quickstart check
+	[[ $output == *"Note: the demo and libbrood are left out"* ]]
+}
+
+@test "dnf, apk and pacman install what they have, and the command for the rest is printed" {
+	local manager tool
+
+	rm bin/apt-get
+	for tool in dirname find grep mkdir nproc realpath sleep tail uname; do
+		ln -s "$(command -v $tool)" bin/
+	done
+	for manager in dnf:libuv-devel apk:libuv-dev pacman:libuv; do
+		: > installed
+		for tool in rpm "${manager%:*}"; do
+			stub "$tool" 'for name; do :; done
+				case $* in
+				-q* | info* | -T*) grep -qx "$name" installed ;;
+				*uthash*) exit 1 ;;
+				*) echo "$name" >> installed ;;
+				esac'
+		done
+		run -1 env PATH="$T/bin" tree/contrib/quickstart install "$T/prefix"
+		grep -x "${manager#*:}" installed
+		[[ ${lines[-1]} == "  ${manager%:*} "*" uthash"* && ${lines[-1]} != *libuv* ]]
+		rm "bin/${manager%:*}"
+	done
 }
 
 @test "skips are counted by reason, and CI allows only missing facilities in a restricted run" {
