@@ -6,17 +6,18 @@
  *		makes the test's directory with what is in it (see common.bash) and claims a port.
  *		Prints the directory, the port, and the pids below the process ROOT, a line each.
  *
- *	bed close [-c] [-k PID] [-p PORT] DIR ROOT SHELL
+ *	bed close [-c] [-k PID] [-p PORT] [-w MS] DIR ROOT SHELL
  *		prints what the test left, each in a line, and releases its ports. The exit code is 1
  *		when there is anything. Options may be repeated.
  *		-c	the test passed: removes DIR when nothing was left
  *		-k	a process that was there before
  *		-p	a port that the test claimed
+ *		-w	milliseconds to wait for processes and ports to go away (default: 20000)
  *		SHELL is the pid of the test's shell.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +28,6 @@
 #include "processes.h"
 
 #define MOST 256
-/* How long a process may take to end after the masters have. */
-#define LEAVE_MS 20000
 #define PAUSE_MS 20
 
 struct list {
@@ -39,6 +38,7 @@ struct list {
 static const char *dir, *shell;
 static struct list known, ports;
 static int complaints;
+static long wait_ms = 20000;
 
 static void
 fail(const char *what)
@@ -61,16 +61,12 @@ make_dir(const char *name, mode_t mode)
 }
 
 static void
-make_files(void)
+make_file(const char *name, mode_t type, mode_t mode)
 {
-	static const char *const names[] = {"log", ".never"};
 	char path[4096];
 
-	(void)snprintf(path, sizeof(path), "%s/%s", dir, names[0]);
-	if (mknod(path, S_IFREG | 0644, 0) < 0)
-		fail(path);
-	(void)snprintf(path, sizeof(path), "%s/%s", dir, names[1]);
-	if (mkfifo(path, 0644) < 0)
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+	if (mknod(path, type | mode, 0) < 0 || chmod(path, mode) < 0)
 		fail(path);
 }
 
@@ -97,7 +93,9 @@ open_bed(const char *root)
 	make_dir("home", 0755);
 	make_dir("state", 0755);
 	make_dir("config", 0755);
-	make_files();
+	make_file("log", S_IFREG, 0644);
+	make_file(".never", S_IFIFO, 0644);
+	make_file(".bugs", S_IFREG, 0666); /* a master may run as another user */
 	port = port_claim();
 	if (port == 0)
 		return 1;
@@ -137,7 +135,7 @@ look_at_process(const char *pid, void *arg)
 static void
 look_at_processes(const char *root)
 {
-	for (int ms = 0; ms < LEAVE_MS; ms += PAUSE_MS) {
+	for (int ms = 0; ms < wait_ms; ms += PAUSE_MS) {
 		int left = 0;
 
 		processes_below(root, look_at_process, &left);
@@ -183,7 +181,7 @@ static bool
 becomes_free(int port)
 {
 	for (int ms = 0; !port_is_free(port); ms += PAUSE_MS) {
-		if (ms >= LEAVE_MS)
+		if (ms >= wait_ms)
 			return false;
 		(void)usleep(PAUSE_MS * 1000);
 	}
@@ -206,7 +204,7 @@ static bool
 is_bad(const char *line)
 {
 	static const char *const signs[] = {"ERROR: AddressSanitizer", "ERROR: LeakSanitizer",
-	    "runtime error: ", "nvariant", "ssertion"};
+	    "runtime error: ", "ssertion", "cannot write to BROOD_BUG_LOG"};
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
 		if (strstr(line, signs[i]))
@@ -214,39 +212,58 @@ is_bad(const char *line)
 	return false;
 }
 
-/* Workers from a configuration file do not get our ASAN_OPTIONS: their reports are in the log, too.
- * all: each line is one of a report. */
-static void
-look_at_log(const char *name, bool all)
+static bool
+is_any_line(const char *line)
 {
-	char path[4400], *line = NULL;
+	(void)line;
+	return true;
+}
+
+/* Skips the FIFOs and devices that some tests use as a log. */
+static void
+scan_file(const char *path, bool (*is_fault)(const char *line))
+{
+	char *line = NULL;
+	struct stat st;
 	size_t size = 0;
 	ssize_t n;
 	FILE *f;
 
-	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
-	f = fopen(path, "re");
-	while (f && (n = getline(&line, &size, f)) > 0) {
+	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || !(f = fopen(path, "re")))
+		return;
+	while ((n = getline(&line, &size, f)) > 0) {
 		line[n - (line[n - 1] == '\n')] = '\0';
-		if (all || is_bad(line))
-			complain(all ? name : "in the log", line);
+		if (is_fault(line))
+			complain(path + strlen(dir) + 1, line);
 	}
 	free(line);
-	if (f)
-		(void)fclose(f);
+	(void)fclose(f);
+}
+
+/* The pattern is relative to the test's directory. */
+static void
+scan_files(const char *pattern, bool (*is_fault)(const char *line))
+{
+	char path[4096];
+	glob_t found;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, pattern);
+	if (glob(path, 0, NULL, &found) != 0)
+		return;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		scan_file(found.gl_pathv[i], is_fault);
+	globfree(&found);
 }
 
 static void
-look_at_sanitizers(void)
+check_bug_log(void)
 {
-	const struct dirent *entry;
-	DIR *d = opendir(dir);
+	char path[4096];
 
-	while (d && (entry = readdir(d)))
-		if (strncmp(entry->d_name, "sanitizer.", 10) == 0)
-			look_at_log(entry->d_name, true);
-	if (d)
-		(void)closedir(d);
+	(void)snprintf(path, sizeof(path), "%s/.bugs", dir);
+	if (access(path, R_OK) < 0)
+		complain("cannot read BROOD_BUG_LOG", strerror(errno));
+	scan_file(path, is_any_line);
 }
 
 static int
@@ -265,8 +282,11 @@ close_bed(const char *root, bool passed)
 	look_at_processes(root);
 	look_at_run_dir();
 	look_at_ports();
-	look_at_sanitizers();
-	look_at_log("log", false);
+	check_bug_log();
+	scan_files("sanitizer.*", is_any_line);
+	/* Workers from a configuration file do not get our ASAN_OPTIONS, so they report to a log. */
+	scan_files("log", is_bad);
+	scan_files("state/brood/*.log", is_bad);
 	if (passed && complaints == 0)
 		(void)nftw(dir, remove_one, 64, FTW_DEPTH | FTW_PHYS);
 	return complaints > 0;
@@ -292,7 +312,7 @@ main(int argc, char **argv)
 		return open_bed(argv[2]);
 	if (argc < 2 || strcmp(argv[1], "close") != 0)
 		argc = 0;
-	for (optind = 2; argc > 0 && (c = getopt(argc, argv, "ck:p:")) != -1;)
+	for (optind = 2; argc > 0 && (c = getopt(argc, argv, "ck:p:w:")) != -1;)
 		switch (c) {
 		case 'c':
 			passed = true;
@@ -302,6 +322,9 @@ main(int argc, char **argv)
 			break;
 		case 'p':
 			add(&ports, optarg);
+			break;
+		case 'w':
+			wait_ms = strtol(optarg, NULL, 10);
 			break;
 		default:
 			argc = 0;

@@ -64,7 +64,10 @@
 #	a process of the test is left,
 #	the run directory holds more than locks, configuration, and what was found out about steering,
 #	somebody still listens on one of its ports,
-#	a sanitizer reported anything, or a master logged a broken invariant.
+#	a sanitizer reported anything, or a log shows a failed assertion,
+#	a master broke an invariant or refused a state transition. Masters report these to the file
+#	$BROOD_BUG_LOG, so a test that clears a master's environment must pass that variable on.
+# system/002-teardown.bats plants each of these faults.
 
 : "${top_builddir:=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)/build}"
 : "${top_srcdir:=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}"
@@ -111,6 +114,7 @@ open_test_bed() {
 	export BROOD_TEST_DIR=$T BROOD_RUN_DIR=$RUN_DIR HOME=$T/home
 	export XDG_RUNTIME_DIR=$T/xdg XDG_STATE_HOME=$T/state XDG_CONFIG_HOME=$T/config
 	export BROOD_STATE_DIR=$T/state/brood # root's would be that of the machine
+	export BROOD_BUG_LOG=$T/.bugs
 	export BROOD_SCOPE=no # leaves the machine's systemd alone
 	export PATH=$top_builddir:$TOOLS_DIR:$PATH
 	export ASAN_OPTIONS=log_path=$T/sanitizer:exitcode=99:detect_leaks=1
@@ -132,7 +136,7 @@ common_teardown() {
 	for word in "${BEFORE[@]}"; do known+=(-k "$word"); done
 	for word in "${PORTS[@]}"; do ports+=(-p "$word"); done
 	cd /
-	"$TOOLS_DIR/bed" close "${passed[@]}" "${known[@]}" "${ports[@]}" \
+	"$TOOLS_DIR/bed" close "${passed[@]}" "${known[@]}" "${ports[@]}" ${TEARDOWN_WAIT_MS:+-w "$TEARDOWN_WAIT_MS"} \
 		"$T" "${BROOD_CORRAL:-$PPID}" $$ || code=1
 	[ $code = 1 ] || [ ${#passed[@]} = 0 ] || return 0
 	[ ${#passed[@]} = 0 ] || echo "the test itself passed, but the checks of common_teardown did not"

@@ -54,7 +54,8 @@ install_for() {
 	retry_until 20 test -e "$T/mounted"
 	INSIDE=(nsenter -t "$SPAWNED" -m "${as[@]}" env -i -C "$PWD" --default-signal "PATH=$path"
 		"HOME=$HOME" "PWD=$PWD" "PORT=$PORT" LANG=C.UTF-8 npm_config_update_notifier=false
-		"BROOD_RUN_DIR=$RUN_DIR" "BROOD_STATE_DIR=$BROOD_STATE_DIR" BROOD_SCOPE=no)
+		"BROOD_RUN_DIR=$RUN_DIR" "BROOD_STATE_DIR=$BROOD_STATE_DIR" BROOD_SCOPE=no
+		"BROOD_BUG_LOG=$BROOD_BUG_LOG")
 }
 
 # Replaces the shell by the command, without the descriptors of bats.
@@ -100,7 +101,7 @@ same_record() {
 	[ -s "$1" ] && [ -s "$2" ] || return
 	# shellcheck disable=SC2086 # several names
 	names=$(read_record "$1" "$2" | sort | uniq -u | cut -d ' ' -f 1 |
-		grep -vxF -e "$(printf '%s\n' $allowed pid server)") || return 0
+		grep -vxF -e "$(printf '%s\n' $allowed pid server BROOD_BUG_LOG)") || return 0
 	echo "the manual does not list these differences:"
 	awk 'NR == FNR { wanted[$1] } NR > FNR && $1 in wanted { print FILENAME ": " $0 }' - "$1" "$2" <<< "$names"
 	return 1

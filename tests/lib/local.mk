@@ -60,3 +60,10 @@ check_PROGRAMS += tests/lib/undead
 check_LTLIBRARIES += tests/lib/nomem.la
 tests_lib_nomem_la_SOURCES = tests/lib/nomem.c
 tests_lib_nomem_la_LDFLAGS = -module -avoid-version -shared -rpath /nowhere
+
+# broodd with planted bugs, which the teardown and the soak tests must notice.
+check_PROGRAMS += tests/lib/badmaster
+nodist_tests_lib_badmaster_SOURCES = build-commit.c
+tests_lib_badmaster_SOURCES = tests/lib/badmaster.c $(broodd_SOURCES)
+tests_lib_badmaster_LDADD = $(broodd_LDADD)
+tests_lib_badmaster_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=core_check,--wrap=worker_state_is_legal

@@ -102,9 +102,11 @@ class Master {
 		}
 		fs.writeFileSync(path.join(this.dir, 'b.conf'), conf);
 		const log = fs.openSync(path.join(this.dir, 'log'), 'w');
+		const env = { ...process.env, NODE_UNIQUE_ID: '4711', BROOD_BUG_LOG: path.join(this.dir, 'bugs') };
 
+		fs.writeFileSync(env.BROOD_BUG_LOG, '');
 		this.process = spawn(path.join(build, 'broodd'), ['-c', path.join(this.dir, 'b.conf')],
-			{ stdio: ['ignore', log, log], env: { ...process.env, NODE_UNIQUE_ID: '4711' } });
+			{ stdio: ['ignore', log, log], env });
 		this.ended = new Promise((resolve) => this.process.once('exit', resolve));
 	}
 
@@ -276,8 +278,10 @@ async function run(node, names) {
 		}
 	} finally {
 		const code = await master.stop();
+		const bugs = fs.readFileSync(path.join(dir, 'bugs'), 'utf8');
 
 		tell(code === 0, `${version} the master ends, and ends well`, code ? `code ${code}` : '');
+		tell(bugs === '', `${version} the master breaks no invariant`, bugs);
 	}
 	if (failed > before)
 		console.log(master.log().split('\n').map((line) => `# ${line}`).join('\n'));

@@ -509,10 +509,14 @@ def main() -> None:
         (top / "bin/crontab").chmod(0o755)
         os.environ["PATH"] = f"{top}/bin:{os.environ['PATH']}"
         os.environ.update(BROOD_RUN_DIR=f"{top}/run", BROOD_STATE_DIR=f"{top}/state")
+        os.environ["BROOD_BUG_LOG"] = f"{top}/bugs"
+        (top / "bugs").touch()
         mount = ["mount", "-t", "tmpfs", "-o", "size=16m,mode=755", "none", f"{top}/state"]
         has_own_disk = has_own_disk and subprocess.call(mount) == 0
         try:
             run(top, seed, rounds, has_own_disk)
+            if bugs := (top / "bugs").read_text():
+                sys.exit(f"bugs in the master:\n{bugs}")
         except SystemExit:
             for log in (top / "state").glob("*.log"):
                 print(*read(log).splitlines()[-25:], sep="\n")

@@ -166,7 +166,8 @@ class Project:
         self.cwd = self.root
         self.web_port, self.page_port = (int(subprocess.check_output("freeport")) for _ in range(2))
         self.env = dict(os.environ, HOME=str(self.top), BROOD_RUN_DIR=str(self.top / "run"),
-                        BROOD_STATE_DIR=str(self.top / "state"), BROOD_SCOPE="no")
+                        BROOD_STATE_DIR=str(self.top / "state"), BROOD_SCOPE="no", BROOD_BUG_LOG=str(self.top / "bugs"))
+        (self.top / "bugs").touch()
         self.transcript = []
         for directory in self.root, self.data:
             directory.mkdir()
@@ -274,6 +275,10 @@ class Project:
         os.close(self.queue)
         (self.data / "slow").unlink(missing_ok=True)
         self.finish(self.begin("shutdown", "--all", cwd=self.top), 0)
+        self.verify_no_bugs()
+
+    def verify_no_bugs(self):
+        expect("bugs in the master", (self.top / "bugs").read_text().splitlines(), [])
 
 
 # --- the model ---------------------------------------------------------------------------------
@@ -725,6 +730,7 @@ class Walk:
         self.verify_readyz()
         self.verify_database()
         self.verify_journal()
+        self.project.verify_no_bugs()
         self.may_start, self.may_replace, self.history = set(), set(), []
 
     def take_step(self):

@@ -144,7 +144,11 @@ def main() -> None:
     random.seed(os.environ.get("BROOD_SEED", "1"))
     with tempfile.TemporaryDirectory(prefix="sleep.") as name:
         os.environ.update(BROOD_RUN_DIR=f"{name}/run", BROOD_STATE_DIR=f"{name}/state")
+        os.environ["BROOD_BUG_LOG"] = f"{name}/bugs"
+        Path(name, "bugs").touch()
         run(Path(name), int(sys.argv[1]))
+        if bugs := Path(name, "bugs").read_text():
+            sys.exit(f"bugs in the master:\n{bugs}")
 
 
 if __name__ == "__main__":

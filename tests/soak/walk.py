@@ -344,7 +344,9 @@ class Walk:
         self.options = options
         self.random = random.Random(options.seed)
         self.top = Path(tempfile.mkdtemp(prefix="walk.")).resolve()
-        self.env = dict(os.environ, BROOD_RUN_DIR=f"{self.top}/run", BROOD_STATE_DIR=f"{self.top}/state")
+        self.env = dict(os.environ, BROOD_RUN_DIR=f"{self.top}/run", BROOD_STATE_DIR=f"{self.top}/state",
+                        BROOD_BUG_LOG=f"{self.top}/bugs")
+        (self.top / "bugs").touch()
         names = ["web", "nap", "own", "api", "http"]
         self.ports = {n: options.port + i if options.port else free_port() for i, n in enumerate(names)}
         self.sections = {
@@ -890,8 +892,8 @@ class Walk:
         self.counts["stalls logged"] = len(re.findall(r" warn .*(?:not accepting connections|event loop)", text))
         if (lost or doubled) and not (self.counts["killed master"] or self.counts["killed log"]):
             self.find(f"{lost} log lines were lost and {doubled} doubled")
-        for line in re.findall(r"^.*\b(?:invariant|event_lost)\b.*$", text, re.M):
-            self.find(f"the master logged: {line}")
+        for line in (self.top / "bugs").read_text().splitlines():
+            self.find(f"bug in the master: {line}")
 
     def end(self):
         self.is_over = True

@@ -523,7 +523,7 @@ is_ready() {
 	brood shutdown
 	line=$(sed -n 's/^  @reboot //; s/\\%/%/gp' <<< "$output")
 	last=${lines[-1]}
-	run -0 env -i BROOD_RUN_DIR="$RUN_DIR" PATH=/usr/bin:/bin sh -c "$line"
+	run -0 env -i BROOD_RUN_DIR="$RUN_DIR" BROOD_BUG_LOG="$BROOD_BUG_LOG" PATH=/usr/bin:/bin sh -c "$line"
 	[[ $output == *"web: 1/1 ready"* ]]
 	brood delete -i web
 	[ "$(sh -c "printf %s. ${last#  }")" = "broodd.-c.$T/it's.conf." ]

@@ -20,7 +20,7 @@ setup() {
 from_shell() {
 	local kept
 
-	mapfile -t kept < <(env | grep -E '^(PATH|HOME|BROOD_RUN_DIR|BROOD_STATE_DIR|[A-Z]+SAN_OPTIONS)=')
+	mapfile -t kept < <(env | grep -E '^(PATH|HOME|BROOD_(RUN_DIR|STATE_DIR|BUG_LOG)|[A-Z]+SAN_OPTIONS)=')
 	(
 		umask 027
 		ulimit -Sn 900
@@ -46,7 +46,7 @@ compare() {
 	[ "${COMMAND[0]}" != ./observer ] || process=pid
 	retry_until 60 ended "$(sed -n "s/^$process //p" seen)"
 	for name in $(sort alone seen | uniq -u | cut -d ' ' -f 1 | sort -u); do
-		if [[ $name != @(pid|*SAN_OPTIONS|${2:-pid}) ]] && ! grep -qxF "$name" <(listed); then
+		if [[ $name != @(pid|BROOD_BUG_LOG|*SAN_OPTIONS|${2:-pid}) ]] && ! grep -qxF "$name" <(listed); then
 			unlisted+=("$name")
 			grep -H "^$name " alone seen
 		fi

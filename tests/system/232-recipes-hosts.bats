@@ -72,7 +72,7 @@ start_host() {
 		KexAlgorithms ecdh-sha2-nistp256
 		PidFile $dir/sshd.pid
 		Subsystem sftp internal-sftp
-		SetEnv "PATH=$PATH" ${HOST_ENV[*]}
+		SetEnv "PATH=$PATH" "BROOD_BUG_LOG=$BROOD_BUG_LOG" ${HOST_ENV[*]}
 	END
 	spawn unshare --net --mount sh -e -c '
 		mount -t tmpfs -o mode=755 tmpfs /run
@@ -92,7 +92,8 @@ start_host() {
 
 # on_host N COMMAND...: runs it in the project's directory
 on_host() {
-	nsenter --net --mount --target "${HOSTS[$1]}" env -i -C "$PROJECT" "PATH=$PATH" "${HOST_ENV[@]}" "${@:2}"
+	nsenter --net --mount --target "${HOSTS[$1]}" env -i -C "$PROJECT" "PATH=$PATH" \
+		"BROOD_BUG_LOG=$BROOD_BUG_LOG" "${HOST_ENV[@]}" "${@:2}"
 }
 
 fetch() {

@@ -7,6 +7,8 @@ src_broodd_loop_libloop_a_SOURCES = \
 	src/broodd/loop/loop.h \
 	src/broodd/loop/replies.c \
 	src/broodd/loop/replies.h \
+	src/broodd/loop/selfcheck.c \
+	src/broodd/loop/selfcheck.h \
 	src/broodd/loop/step.c \
 	src/broodd/loop/step.h \
 	src/broodd/loop/tell.c \

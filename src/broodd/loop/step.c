@@ -8,11 +8,11 @@
 #include <stdio.h>
 
 #include "lib/util/clock.h"
-#include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "broodd/core/core.h"
 #include "broodd/loop/alarm.h"
 #include "broodd/loop/loop.h"
+#include "broodd/loop/selfcheck.h"
 
 #define ACTIONS_KEPT 128
 #define QUEUE_FIRST  256 /* events that fit into the queue before it grows */
@@ -129,8 +129,7 @@ queue_event(struct step_queue *q, const struct event *ev)
 	const char **text;
 
 	if (q->len == q->cap && !queue_grow(q)) {
-		log_error("event_lost", NULL, "out of memory: lost \"%s\"",
-		    event_kind_to_string(ev->kind));
+		selfcheck_report_lost(ev->kind);
 		return;
 	}
 	item = &q->items[(q->head + q->len++) % q->cap];
@@ -169,23 +168,10 @@ point_to_own_text(struct queued *item)
 		*text = item->text;
 }
 
-/* The checks look at every slot, which takes too long after each event of a large app. They run in
- * sanitized builds, and with log_level = debug. */
-static bool
-checks_invariants(void)
-{
-#ifdef __SANITIZE_ADDRESS__
-	return true;
-#else
-	return log_get_level() == LOG_LEVEL_DEBUG;
-#endif
-}
-
 /* Passes one event through the core and performs its actions. */
 static int
 step_once(struct loop *l, const struct event *ev)
 {
-	const char *broken;
 	int r;
 
 	l->stepping = true;
@@ -195,13 +181,10 @@ step_once(struct loop *l, const struct event *ev)
 	for (size_t i = 0; i < l->actions.len; i++)
 		l->host->perform(l, &l->actions.items[i]);
 	l->stepping = false;
+	selfcheck_step(l->core, ev->kind, &l->actions);
 	/* Free a large list: after the start of a thousand workers, most steps need little memory. */
 	if (l->actions.cap > ACTIONS_KEPT)
 		action_list_done(&l->actions);
-	broken = checks_invariants() ? core_check(l->core) : NULL;
-	if (broken)
-		log_error(
-		    "invariant", NULL, "after \"%s\": %s", event_kind_to_string(ev->kind), broken);
 	return r;
 }
 
