@@ -21,11 +21,14 @@
 #include "lib/util/lineiter.h"
 #include "lib/util/words.h"
 
-#define RETRY_MS 10
-#define TRIES    400
-#define POOL     "\"ForkJoinPool-" /* its threads carry the virtual ones */
-#define CARRYING "Carrying virtual thread #"
-#define MOUNTED  "Mounted virtual thread #"
+#define RETRY_MS     10
+#define REPORT_TRIES 5
+#define TRIES        400
+#define POOL         "\"ForkJoinPool-" /* its threads carry the virtual ones */
+#define DEADLOCK     "\nFound one Java-level deadlock:"
+#define HELD_BY      "  which is held by "
+#define CARRYING     "Carrying virtual thread #"
+#define MOUNTED      "Mounted virtual thread #"
 
 /* SIGQUIT would kill a JVM that is still starting, or that runs with -Xrs. */
 static bool
@@ -170,15 +173,37 @@ read_printed_dump(const struct inspection *in, struct str *out)
 
 	if (!send_quit(in->pid))
 		return;
-	for (int i = 0; i < TRIES && !strstr(str_text(out), "\nJNI global ref"); i++) {
+	for (int i = 0, rounds = TRIES; i < rounds; i++) {
 		off_t end = lseek(in->output_fd, 0, SEEK_CUR);
 		ssize_t n;
 
+		/* A deadlock report may follow the end of the threads. */
+		if (rounds > i + REPORT_TRIES && strstr(str_text(out), "\nJNI global ref"))
+			rounds = i + REPORT_TRIES;
 		for (; at < end && (n = pread(in->output_fd, buf, sizeof(buf), at)) > 0; at += n) {
 			n = n < end - at ? n : end - at;
 			str_add_n(out, buf, (size_t)n);
 		}
 		(void)poll(NULL, 0, RETRY_MS);
+	}
+}
+
+/* Sums up the first cycle of a deadlock report. */
+static void
+add_deadlock(struct str *note, const char *report)
+{
+	const char *separator = ": ";
+
+	str_add(note, "the JVM found a deadlock");
+	for (struct line_iter l = line_iter_of_string(report);
+	     line_iter_next(&l) && !word_begins(l.text, "Java stack information");) {
+		if (l.text[0] == '"') {
+			str_addf(note, "%s%.*s", separator, (int)l.len - 1, l.text);
+			separator = ", ";
+		} else if (word_begins(l.text, HELD_BY)) {
+			str_addf(note, " waits for %.*s", (int)(l.len - strlen(HELD_BY)),
+			    l.text + strlen(HELD_BY));
+		}
 	}
 }
 
@@ -206,6 +231,8 @@ inspect_jvm(struct inspection *in)
 		    in->output_fd >= 0
 		        ? "the JVM printed no thread dump; in a sandbox, brood needs its standard output"
 		        : "the JVM did not answer on its attach socket; look for a thread dump in `brood logs`");
+	else if (strstr(str_text(&dump), DEADLOCK))
+		add_deadlock(&in->note, strstr(str_text(&dump), DEADLOCK));
 	else if (all.len == 0 && strstr(str_text(&dump), CARRYING) &&
 	         !strstr(str_text(&dump), MOUNTED))
 		str_add(&in->note,

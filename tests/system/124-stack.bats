@@ -320,6 +320,29 @@ sandbox_read = ."
 	compgen -G "$RUN_DIR/t/brood/web/hang*.tmp"
 }
 
+@test "Java: a deadlock is named, with its threads first" {
+	need java
+	cat > Bank.java << 'END'
+class Bank {
+	static synchronized void debit() { synchronized ("ledger") {} }
+	public static void main(String[] args) throws Exception {
+		Thread other = new Thread(Bank::debit, "teller");
+		synchronized ("ledger") {
+			other.start();
+			while (other.getState() != Thread.State.BLOCKED)
+				Thread.sleep(10);
+			debit();
+		}
+	}
+}
+END
+	web "java -XX:TieredStopAtLevel=1 Bank.java" "ready = delay:1ms"
+	soon 'found a deadlock: .*"teller" waits for "main"' stack web
+	ctl stack web --json | json_holds '.[0].processes[0].threads |
+		map(select(.deadlocked and .tid).name) | sort == ["main", "teller"]'
+	run ! says 'GC Thread' stack web --verbose
+}
+
 # idle_python [LINES]: a worker that changes its own PATH to $T/bin
 idle_python() {
 	web "env PATH=$T/bin $(python3 -c 'import sys; print(sys.executable)') -c 'import signal; signal.pause()'" \

@@ -56,6 +56,12 @@ static const struct {
      "\"GC Thread#0\" os_prio=0 tid=0x7f nid=0x12 runnable  \n",
         "Shop.pay (Shop.java:21)",
         "    at java.lang.Thread.sleep (Native Method)\n    at Shop.pay (Shop.java:21)\n"},
+    /* The frames of a deadlock report do not belong to the last thread. */
+    {"\"main\" #1 tid=0x7f nid=0x10 runnable\n\tat Shop.main(Shop.java:5)\n\n"
+     "\"GC Thread#0\" os_prio=0 tid=0x7f nid=0x12 runnable  \n\n"
+     "Found one Java-level deadlock:\n\"debit\":\n  which is held by \"credit\"\n\n"
+     "\"debit\":\n\tat Shop.debit(Shop.java:8)\n\"credit\":\n\tat Shop.credit(Shop.java:9)\n",
+        "Shop.debit (Shop.java:8)", "    at Shop.debit (Shop.java:8)\n"},
     /* The JVM's own threads are runnable in a native call, or deeper than an idle main(). */
     {"\"VirtualThread-unblocker\" #20 [18] daemon prio=5 tid=0x7f nid=18 runnable  [0x7f]\n"
      "\tat java.lang.VirtualThread.takeVirtualThreadListToUnblock(java.base@25/Native Method)\n"

@@ -98,6 +98,8 @@ threaddump_rank(const json_t *thread)
 	                                 "<module>") == 0;
 	int rank = (int)len;
 
+	if (len > 0 && json_object_get(thread, "deadlocked"))
+		return 500;
 	if (threaddump_lacks_stack(thread))
 		return 400; /* just below a thread that is known to be running the app's code */
 	for (size_t i = 0; i < app; i++)
@@ -112,12 +114,31 @@ threaddump_rank(const json_t *thread)
 
 /* --- building -------------------------------------------------------------------------------- */
 
+/* The JVM prints a deadlocked thread twice, and gives its ID only the first time. */
+static void
+merge_deadlocked(struct threaddump *d)
+{
+	for (size_t i = 0; i < json_array_size(d->threads); i++) {
+		const json_t *first = json_array_get(d->threads, i);
+
+		if (!json_object_get(first, "deadlocked") &&
+		    strcmp(member_text(first, "name"), member_text(d->thread, "name")) == 0) {
+			(void)json_object_set(d->thread, "tid", json_object_get(first, "tid"));
+			(void)json_array_remove(d->threads, i);
+			return;
+		}
+	}
+}
+
 static void
 end_thread(struct threaddump *d)
 {
 	int rank = threaddump_rank(d->thread);
-	size_t at = json_array_size(d->threads);
+	size_t at;
 
+	if (rank > 0 && json_object_get(d->thread, "deadlocked"))
+		merge_deadlocked(d);
+	at = json_array_size(d->threads);
 	while (at > 0 && threaddump_rank(json_array_get(d->threads, at - 1)) < rank)
 		at--;
 	if (!d->threads)
@@ -241,6 +262,11 @@ read_heading(struct threaddump *d, char *line)
 		threaddump_add_thread(d, THREADDUMP_GO, name, 0, word_begins(rest, "runn"));
 	} else if (line[0] == '"' && strstr(line, " tid=0x")) {
 		read_jvm_heading(d, line);
+	} else if (d->format == THREADDUMP_JVM && line[0] == '"' && word_ends(line, "\":")) {
+		/* Only the deadlock report, which follows the threads, has such headings. */
+		(void)cut_at(line + 1, "\":");
+		threaddump_add_thread(d, THREADDUMP_JVM, line + 1, 0, false);
+		(void)json_object_set_new(d->thread, "deadlocked", json_true());
 	} else if (word_begins(line, "TID ") && strcmp(rest, ":") == 0) {
 		threaddump_add_thread(d, THREADDUMP_EU_STACK, "thread", number, false);
 	} else {
