@@ -60,6 +60,8 @@ is_in_place(const char *word, size_t len, char before, char after, bool is_first
 
 	for (size_t i = 0; i < len; i++)
 		capitals = capitals && word[i] <= 'Z';
+	if (capitals && before == ' ' && after == '/')
+		return true; /* Celery's "ERROR/MainProcess" */
 	if (capitals)
 		return strchr(" \t[(<|=\":", before) && strchr(" \t])>|:,\"!", after);
 	return (before == '[' && after == ']') || before == '=' || (is_first && after == ':');
