@@ -32,6 +32,7 @@ struct table {
 	size_t columns_len;
 	const char *const *spare; /* columns that may go; NULL: none */
 	bool is_hidden[COLUMNS_MAX];
+	bool uses_footnotes;
 	struct str text;
 	struct cell
 	    *cells; /* columns_len for each row; the first row has the names of the columns */
@@ -113,6 +114,13 @@ table_set_spare(struct table *tb, const char *const *names)
 {
 	if (tb)
 		tb->spare = names;
+}
+
+void
+table_use_footnotes(struct table *tb)
+{
+	if (tb)
+		tb->uses_footnotes = true;
 }
 
 void
@@ -256,6 +264,28 @@ choose_widths(struct table *tb, size_t widths[COLUMNS_MAX])
 	return 1;
 }
 
+static void
+extract_footnotes(struct table *tb, struct str *out)
+{
+	size_t widths[COLUMNS_MAX], last = tb->columns_len - 1;
+
+	hide_empty_columns(tb);
+	(void)fit_columns(tb, widths, GAP);
+	for (size_t i = 1; i < tb->rows; i++) {
+		struct cell *row = &tb->cells[i * tb->columns_len];
+		struct str line = {0};
+
+		if (row[last].width <= widths[last])
+			continue;
+		str_addf(&line, "%.*s: %.*s", (int)row->len, tb->text.data + row->at,
+		    (int)row[last].len, tb->text.data + row[last].at);
+		str_add(out, out->len == 0 ? "\n" : "");
+		(void)term_add_wrapped(out, str_text(&line), tb->term.width, NOTE_INDENT);
+		row[last] = (struct cell){0};
+		str_free(&line);
+	}
+}
+
 /* Cuts the text of a cell to a width. */
 static void
 cut(const struct table *tb, struct cell *c, size_t width)
@@ -316,11 +346,13 @@ void
 table_print(struct table *tb)
 {
 	size_t widths[COLUMNS_MAX], gap;
-	struct str out = {0};
+	struct str out = {0}, footnotes = {0};
 
 	if (!tb)
 		return;
 	if (!str_failed(&tb->text) && tb->rows > 1) {
+		if (tb->uses_footnotes)
+			extract_footnotes(tb, &footnotes);
 		hide_empty_columns(tb);
 		gap = choose_widths(tb, widths);
 		for (const struct cell *row = tb->cells, *end = row + tb->rows * tb->columns_len;
@@ -337,8 +369,10 @@ table_print(struct table *tb)
 			}
 			end_line(&out);
 		}
+		str_add(&out, str_text(&footnotes));
 		(void)fwrite(str_text(&out), 1, out.len, stdout);
 	}
+	str_free(&footnotes);
 	str_free(&out);
 	str_free(&tb->text);
 	mem_free(tb->cells);

@@ -23,6 +23,8 @@ struct table *table_new(const struct term *t, const struct column *columns, size
 /* Lets columns go, one after the other in this order, if the terminal is too narrow for all. NULL ends the names, which
  * must last as long as the table. The first column has to stay. */
 void table_set_spare(struct table *tb, const char *const *names);
+/* Moves a text that does not fit in the last column below the table, after its row's first cell. */
+void table_use_footnotes(struct table *tb);
 /* Begins a row. The functions below fill its cells from left to right. */
 void table_add_row(struct table *tb);
 void table_add(struct table *tb, const char *text);

@@ -133,6 +133,20 @@ START_TEST(a_narrower_terminal_loses_columns)
 }
 END_TEST
 
+START_TEST(a_note_that_does_not_fit_goes_below)
+{
+	struct table *tb = new_table(&(struct term){.live = true, .width = 26});
+
+	table_use_footnotes(tb);
+	add_row(tb, "api", 7, "ready", "api.0 is down: exit 3, after 2s");
+	add_row(tb, "web", 8, "ready", "just fits");
+	expect(tb, "APP  PID  STATE  NOTE\n"
+	           "api    7  ready\n"
+	           "web    8  ready  just fits\n"
+	           "\napi: api.0 is down: exit\n  3, after 2s\n");
+}
+END_TEST
+
 START_TEST(colour_takes_no_room)
 {
 	struct table *tb = new_table(&(struct term){.color = true, .width = 80});
@@ -152,6 +166,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, foreign_text_moves_no_cursor);
 	tcase_add_test(tc, a_narrow_terminal_cuts_the_column_that_may_be_cut);
 	tcase_add_test(tc, a_narrower_terminal_loses_columns);
+	tcase_add_test(tc, a_note_that_does_not_fit_goes_below);
 	tcase_add_test(tc, colour_takes_no_room);
 }
 

@@ -345,6 +345,7 @@ list_print(const struct cli *cli, const struct instance_list *l)
 		columns[n++] = (struct column){"NOTE", false, true};
 	tb = table_new(&cli->term, columns, n);
 	table_set_spare(tb, spare);
+	table_use_footnotes(tb);
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 		enum saved_boot boot = boot_of(cli, in);
