@@ -62,7 +62,7 @@ WORKER = {
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
     "stalls": COUNT, "drained": BOOL, "next_ms": maybe(COUNT), "worker": maybe(WORKER),
-    "ready_then?": BOOL, "done?": BOOL,
+    "ready_then?": BOOL, "done?": BOOL, "failure?": TEXT,
 }
 ENDED = {name: COUNT for name in
          "requests errors cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}
@@ -73,9 +73,17 @@ SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat":
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
 FINDINGS = List({
     "kind": one_of("not_ready failed_run failed_migration few_descriptors stalled crashes_often http_errors "
-                   "skipped_runs log_loss two_releases rejected_release"),
+                   "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
+CLIENTS = {"connected": COUNT, "queued?": COUNT, "queued_ms?": COUNT, "unanswered?": COUNT, "unanswered_ms?": COUNT}
+LOGGED = {"line": TEXT, "time": TIME, "count": COUNT}
+DETAILS = {
+    "last_error?": LOGGED, "log": List(LOGGED), "clients?": CLIENTS,
+    "peers?": Map({"connections": COUNT, "connecting?": COUNT, "received_ms_ago?": COUNT,
+                   "longest_silence_ms?": COUNT}),
+    "oom_kill?": {"time": TIME, "count": COUNT}, "max_cpu?": {"throttled_ms": COUNT, "uptime_ms": COUNT},
+}
 APP = {
     "name": TEXT, "program": TEXT, "no_port": BOOL,
     "state": one_of("ready starting done degraded failed exited resting drained stopping reloading "
@@ -98,7 +106,7 @@ APP = {
     "recent_errors?": List({"generation": COUNT, "responses": COUNT, "errors": COUNT, "first_ms_ago": COUNT,
                             "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
-    "findings?": FINDINGS,
+    "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),
 }
 STATUS = {
@@ -114,7 +122,7 @@ OBITUARY = {
     "time": TIME, "app": TEXT, "slot": COUNT, "pid": COUNT, "generation": COUNT, "cause": CAUSE,
     "text": TEXT, "code": maybe(COUNT), "signal": maybe(SIGNAL), "core_dumped": BOOL,
     "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
-    "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT,
+    "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT, "has_stack?": BOOL,
 }
 EXIT = {**OBITUARY, "last_output?": TEXT}
 REQUEST = {"request": TEXT, "at_ms_ago": COUNT, "slot": COUNT, "generation": COUNT}
@@ -148,7 +156,7 @@ FRAME = {"function": TEXT, "file": TEXT, "line?": COUNT, "guessed?": BOOL}
 PROCESS = {
     "pid": COUNT, "command": TEXT, "runtime": one_of("node libbrood python ruby jvm go native"),
     "state": one_of("idle busy blocked running waiting stopped gone"),
-    "threads": List({"name": TEXT, "tid?": COUNT, "running": BOOL, "frames": List(FRAME)}),
+    "threads": List({"name": TEXT, "tid?": COUNT, "running": BOOL, "deadlocked?": BOOL, "frames": List(FRAME)}),
     "syscall?": TEXT, "target?": TEXT, "wchan?": TEXT, "note?": TEXT,
 }
 
@@ -169,7 +177,7 @@ SHAPES = {
             "last_crash?": EXIT, "failed_request?": {**REQUEST, "status": COUNT},
             "slowest_request?": {**REQUEST, "waited_ms": COUNT, "waiting": BOOL},
             "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL, "findings?": FINDINGS,
-            "sandbox_problems?": List({"text": TEXT, "message?": TEXT}),
+            "sandbox_problems?": List({"text": TEXT, "message?": TEXT}), "details?": DETAILS,
             "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(EXIT),
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),

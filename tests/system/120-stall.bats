@@ -95,7 +95,7 @@ is_served_by() {
 	# Others may only have waited for the CPU.
 	told() { [ "$(ctl events --json -n 1000 | jq -r 'select(.event == "stalled" and .slot == 1).event')" = stalled ]; }
 	retry_until 20 told
-	[[ $(slot 1 .worker.reason) == "not accepting connections: "* ]]
+	[[ $(slot 1 .worker.reason) == "not accepting connections" ]]
 	# Nobody who comes now waits for it.
 	for _ in {1..40}; do
 		answer=$(ask)

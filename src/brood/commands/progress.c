@@ -342,7 +342,9 @@ names_cause(const char *text, const json_t *event)
 	const char *cause = text_of(event, "text");
 	size_t len;
 
-	if ((word_begins(cause, "gave up") || word_begins(cause, "next start")) && strstr(cause, ": "))
+	if (json_object_get(event, "failure")) /* since 0.5.0 */
+		cause = text_of(event, "failure");
+	else if ((word_begins(cause, "gave up") || word_begins(cause, "next start")) && strstr(cause, ": "))
 		cause = strstr(cause, ": ") + 2;
 	len = strcspn(cause, "(;");
 	len -= len > 0 && cause[len - 1] == ' ';

@@ -536,6 +536,7 @@ obituary_to_json(const struct obituary *o)
 	json_put(v, "expected", json_boolean(o->end.expected));
 	json_put(v, "at_memory_limit", json_boolean(o->end.at_memory_limit));
 	json_put(v, "was_ready", json_boolean(o->end.was_ready));
+	json_put(v, "has_stack", json_boolean(o->has_stack));
 	json_put_count(v, "uptime_ms", o->end.uptime_us / 1000);
 	json_put_count(v, "user_ms", o->end.user_us / 1000);
 	json_put_count(v, "system_ms", o->end.system_us / 1000);

@@ -45,6 +45,7 @@ struct obituary {
 	struct ending end;
 	bool is_release;		/* of a failed release command, not of a worker */
 	char reason[ACTION_TEXT_MAX];
+	bool has_stack;			/* last_words begin with where it was blocked */
 	char *last_words;		/* up to JOURNAL_LAST_LINES lines of stderr, escaped; owned */
 	char *last_output;		/* what stdout said after them; owned; NULL if last_words is */
 };

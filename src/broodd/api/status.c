@@ -128,20 +128,25 @@ is_stuck(const struct worker *w, uint64_t now_us)
 #define REASON_MAX (ACTION_TEXT_MAX + 160)
 
 static void
-put_reason(json_t *o, const char *reason)
+put_reason(json_t *o, const char *key, const char *reason)
 {
 	char text[REASON_MAX];
 
 	(void)snprintf(text, sizeof(text), "%s", reason);
-	json_put_text(o, "reason", reason_join(text));
+	json_put_text(o, key, reason_join(text));
 }
 
 static const char *
 reason_of(const struct worker *w, const struct worker_report *r, char buf[REASON_MAX])
 {
+	const char *reason = w->reason;
+
+	/* The figures in the stored reason date from the start of the stall. */
+	if (w->state == WORKER_STALLED && w->serving.blocked_us == 0)
+		reason = w->serving.missed_ping ? "not answering pings" : "not accepting connections";
 	if (blocked_in(w, r) == NULL)
-		return w->reason;
-	(void)snprintf(buf, REASON_MAX, "blocked in %s; %s", r->stall.place, w->reason);
+		return reason;
+	(void)snprintf(buf, REASON_MAX, "blocked in %s; %s", r->stall.place, reason);
 	return buf;
 }
 
@@ -167,7 +172,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
 	json_put_text(o, "state", worker_state_to_string(w->state));
 	json_put_text(o, "step", leave_step_to_string(w->step));
-	put_reason(o, reason_of(w, r, reason));
+	put_reason(o, "reason", reason_of(w, r, reason));
 	if (blocked_in(w, r) != NULL)
 		json_put_text(o, "blocked_in", r->stall.place);
 	if (w->state == WORKER_STALLED && !is_stuck(w, now_us))
@@ -206,7 +211,9 @@ slot_head_json(const struct slot *s, uint64_t now_us)
 
 	json_put_count(o, "slot", s->index);
 	json_put_text(o, "state", state_of(s));
-	put_reason(o, s->reason);
+	put_reason(o, "reason", s->reason);
+	if (slot_get_failure(s))
+		put_reason(o, "failure", slot_get_failure(s));
 	json_put_count(o, "since_ms", age_ms(now_us, s->since_us));
 	json_put_count(o, "restarts", s->restarts);
 	json_put_count(o, "stalls", s->stalls);
@@ -645,6 +652,8 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		json_put(o, "at_memory_limit", json_true());
 	if (a->generation != NULL && !a->generation->conf->autostart)
 		json_put(o, "no_autostart", json_true());
+	if (a->failed_in_place_us != 0)
+		json_put(o, "failed_in_place", json_true());
 	put_down(o, a, ctx->is_brief);
 	if (app_is_migration(a))
 		json_put(o, "step", json_true());
@@ -657,6 +666,8 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	put_log_error(o, ctx, a);
 	if (ctx->is_brief)
 		return;
+	if (a->generation && (a->generation->conf->probe_path || a->generation->conf->probe_argv))
+		json_put(o, "monitored", json_true());
 	if (is_transient(a))
 		json_put(o, "transient", json_true());
 	json_put_text(o, "program", program_of(a));
@@ -828,7 +839,7 @@ history_json(const struct slot *s, uint64_t now_us)
 		json_put_text(o, "to",
 		    h->of_worker ? worker_state_to_string(h->to) : slot_state_to_string(h->to));
 		json_put_text(o, "cause", cause_to_string(h->cause));
-		put_reason(o, h->reason);
+		put_reason(o, "reason", h->reason);
 		(void)json_array_append_new(list, o);
 	}
 	return list;

@@ -4,6 +4,8 @@
  */
 #include "broodd/api/stepfeed.h"
 
+#include <string.h>
+
 #include "broodd/api/journal.h"
 #include "broodd/api/json.h"
 #include "broodd/core/model/cluster.h"
@@ -75,11 +77,24 @@ stepfeed_line(
 	return message;
 }
 
+/* The text must contain the failure: the slot may have moved on, and secrets are masked only in the text. */
+static json_t *
+event_to_json(const struct app *a, const struct journal_event *e)
+{
+	const struct slot *s =
+	    a && e->slot >= 0 && e->pid == 0 ? app_find_place(a, (unsigned)e->slot) : NULL;
+	json_t *event = journal_event_to_json(e);
+
+	if (s && slot_get_failure(s) && strstr(e->text, slot_get_failure(s)))
+		json_put_text(event, "failure", slot_get_failure(s));
+	return event;
+}
+
 json_t *
 stepfeed_event(struct stepfeed *f, const struct core *c, const struct journal_event *e)
 {
 	const struct app *a = core_find_app(c, e->app);
-	json_t *message = message_new(f, "event", journal_event_to_json(e));
+	json_t *message = message_new(f, "event", event_to_json(a, e));
 
 	if (message && a && app_is_migration(a))
 		json_put(message, "step", json_true());

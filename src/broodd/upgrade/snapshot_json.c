@@ -48,6 +48,7 @@ static const struct field death_fields[] = {
     DEATH("was_ready", end.was_ready, FIELD_BOOL, 0),
     DEATH("uptime_us", end.uptime_us, FIELD_UINT, NO_MOST),
     DEATH("is_release", is_release, FIELD_BOOL, 0),
+    DEATH("has_stack", has_stack, FIELD_BOOL, 0),
     DEATH("reason", reason, FIELD_TEXT, 0),
 };
 

@@ -440,6 +440,7 @@ stacks_explain_exit(struct loop *l, worker_id worker, struct obituary *o)
 	if (!str_failed(&words)) {
 		mem_free(o->last_words);
 		o->last_words = words.data;
+		o->has_stack = true;
 		words.data = NULL;
 	}
 	str_free(&words);

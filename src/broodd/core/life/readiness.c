@@ -92,6 +92,8 @@ become_ready(struct worker *w)
 	if (by == READY_BY_ACCEPT && c->now_us - w->start_us > w->generation->boot_us)
 		w->generation->boot_us = c->now_us - w->start_us;
 	w->app->ever_ready = true;
+	if (w->spawned_us >= w->app->failed_in_place_us)
+		w->app->failed_in_place_us = 0;
 	w->shown.announced = (signs & SIGNS_REPORTS) != 0;
 	w->shown.listens |= (signs & SIGN(READY_BY_LISTENING)) != 0;
 	w->shown.takes |= by == READY_BY_CHANNEL ||

@@ -178,6 +178,9 @@ struct app {
 	bool has_served; /* some release has, even if `served` was dropped for its addresses */
 	struct deployed deployed; /* the change that brought the release of `served` */
 	struct rejections rejected;
+	/* When a rollout's worker failed in the directory of the release that still serves; 0 = a worker has
+	 * started well since. It is only shown. */
+	uint64_t failed_in_place_us;
 	uint64_t migrated; /* the newest code whose migration has run (migration.h) */
 	uint64_t migrated_place; /* its release_id.place; 0 = an older master did not record it */
 	struct generation

@@ -3,6 +3,8 @@
  */
 #include "broodd/core/model/slotstate.h"
 
+#include <string.h>
+
 #include "broodd/core/model/cluster.h"
 #include "lib/util/mem.h"
 
@@ -95,6 +97,14 @@ slot_is_failing(const struct slot *s)
 {
 	return s->state == SLOT_BACKOFF || s->state == SLOT_FAILED || s->backoff.boot_run > 0 ||
 	       slot_is_short(s);
+}
+
+const char *
+slot_get_failure(const struct slot *s)
+{
+	if (s->state == SLOT_BACKOFF)
+		return s->reason + strnlen(s->reason, s->cause_at);
+	return s->state == SLOT_FAILED ? s->reason : NULL;
 }
 
 bool

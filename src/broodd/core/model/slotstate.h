@@ -116,6 +116,8 @@ bool slot_is_done(const struct slot *s);
 bool slot_is_short(const struct slot *s);
 /* Returns true if a start of the slot's worker has failed, and none has become ready since. */
 bool slot_is_failing(const struct slot *s);
+/* Returns why the slot is backing off or has given up, without the delay; or NULL in other states. */
+const char *slot_get_failure(const struct slot *s);
 /* Returns true if the slot's worker is a spare that has just taken over; such a slot counts as
  * serving. */
 bool slot_is_taken_over(const struct slot *s);

@@ -121,6 +121,8 @@ fail_rollout(struct slot *s, const struct death *d)
 		advice = "; if there is no room for an extra worker, set max_surge = 0 and "
 		         "max_unavailable = 1";
 	text_format(text, "%s.%u: %s%s", s->app->name, s->index, d->reason, advice);
+	if (d->generation->release.place == s->app->generation->release.place)
+		s->app->failed_in_place_us = s->app->core->now_us;
 	rollout_fail(s->app, text);
 }
 

@@ -100,6 +100,7 @@ static const struct member app_rows[] = {
     SAVED("deployed_started", deployed.is_first),
     SAVED("deployed_back", deployed.is_rollback),
     REJECTIONS,
+    SAVED("failed_in_place_us", failed_in_place_us),
     SAVED("migrated", migrated),
     SAVED("migrated_place", migrated_place),
     SAVED("linked", linked),
