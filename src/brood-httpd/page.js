@@ -32,7 +32,7 @@ function looksOf(app) {
 const FINDING_LABELS = {
 	crashes_often: "crashes often", http_errors: "5xx responses", few_descriptors: "low on descriptors",
 	skipped_runs: "skipping runs", log_loss: "losing log lines", two_releases: "two releases",
-	rejected_release: "link to a rejected release",
+	rejected_release: "link to a rejected release", long_queue: "clients waiting", failed_deploy: "failed deploy",
 };
 
 const labelOf = (state) => state === "resting" ? "stopped" : state;
@@ -287,9 +287,9 @@ function stateOf(app, slot) {
 function noteOf(slot, state) {
 	const worker = slot.worker || {}, notes = [];
 
-	/* The time in the reason is that of the moment when the wait began. */
+	/* The delay in the reason is stale. Masters before 0.5.0 lack "failure". */
 	if (slot.state !== "serving")
-		notes.push(slot.reason.replace(/^next start in [^:]*: /, ""));
+		notes.push(slot.failure ?? slot.reason.replace(/^next start in [^:]*: /, ""));
 	if (slot.state === "backoff" && slot.next_ms !== null)
 		notes.push("next try in " + duration(slot.next_ms));
 	if (state === "stalled")
@@ -591,6 +591,14 @@ function aboutChanges(services) {
 	return moving[0].rollout !== "none" ? aboutRollout(moving[0]).text : moving[0].name + " is " + moving[0].state + ".";
 }
 
+function aboutAll(services) {
+	const ready = services.filter((app) => app.state === "ready").length;
+
+	if (ready < services.length)
+		return ready + " of " + services.length + " apps " + (ready === 1 ? "is" : "are") + " running.";
+	return "All " + ready + " apps are " + (services.every((app) => app.monitored) ? "healthy." : "running.");
+}
+
 function headlineOf(page) {
 	const services = page.apps.filter((app) => !app.step);
 
@@ -598,7 +606,7 @@ function headlineOf(page) {
 		return "The master is stopping.";
 	return (aboutFindings(page) + " " + aboutChanges(services)).trim() ||
 		(services.length === 1 ? services[0].name + " is " + labelOf(services[0].state) + "."
-			: "All " + services.length + " apps are healthy.");
+			: aboutAll(services));
 }
 
 /* The tab shows the state, too. */

@@ -787,6 +787,6 @@ why_has() {
 	run -0 brood apply
 	retry_until 60 why_has 'last replaced .*max_memory'
 	brood ls | grep -q 'hit its memory limit'
-	why_has '^no problems: thin$'
+	why_has '^running: fat, thin$'
 	run -0 brood shutdown --all
 }

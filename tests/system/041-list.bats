@@ -130,9 +130,9 @@ END
 	retry_until 20 all_apps_ready
 	run -0 brood why
 	[[ ${lines[0]} == "bot: last crash "*"killed by SIGKILL" ]]
-	[ "${lines[1]}" = "no problems: web, queue" ]
+	[ "${lines[1]}" = "running: bot, web, queue" ]
 	run -0 brood why -i main
-	[ "${lines[0]}" = "no problems: web, queue" ]
+	[ "${lines[0]}" = "running: web, queue" ]
 	run -64 brood why --json
 }
 

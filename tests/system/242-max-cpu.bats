@@ -75,6 +75,7 @@ is_throttled_more() {
 	quota_is 2000
 	THROTTLED=1000
 	retry_until 60 is_throttled_more
+	[[ $(ctl why) == *'`max_cpu` has delayed a worker by '* ]]
 	busy_app 3%
 	ctl reload web
 	retry_until 20 quota_is 3000

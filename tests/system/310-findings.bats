@@ -40,7 +40,7 @@ why_has() {
 
 shown_everywhere() {
 	why_has "^shop: .*$1"
-	why_has '^no problems: other$'
+	why_has '^scheduled: other$'
 	ctl why shop | grep -E -- "$1"
 	ctl ls | grep -E -- "$1"
 	run -0 ctl status
@@ -106,7 +106,7 @@ master_is_not() {
 	get /crash || true
 	retry_until 30 why_has '^  \| TypeError: the basket is empty'
 	await_findings
-	why_has '^no problems: other$'
+	why_has '^scheduled: other$'
 	stop_master
 }
 
@@ -194,4 +194,76 @@ END
 
 blames_exit_1() {
 	[[ $(ctl ls) == *"the last run failed: exit 1"* ]]
+}
+
+@test "a deploy in place that fails to start is reported, across an upgrade, until a worker starts" {
+	echo 'exec sleep 1000' > app.sh
+	start_app "command = sh app.sh
+listen = none
+ready = exec:test ! -e broken"
+	why_has '^running: shop$'
+	echo 'exit 3' | tee broken > app.sh
+	run_failing ctl deploy shop
+	shown_everywhere 'the version on disk failed to start'
+	ctl upgrade
+	await_findings failed_deploy
+	rm broken
+	echo 'exec sleep 1000' > app.sh
+	ctl kill shop.0 KILL
+	await_findings
+	stop_master
+}
+
+@test "only an app with a health check or counted responses has no problems" {
+	touch fixed
+	start_server "[app:checked]
+command = sleep 1000
+workers = 1
+listen = none
+probe = exec:true"
+	send_requests 1
+	retry_until 30 why_has '^no problems: shop, checked$'
+	stop_master
+}
+
+@test "why shows the log, the clients and the database of a worker's child" {
+	cat > shop.py << 'END'
+import os, socket, sys
+database = socket.create_server(("127.0.0.1", 0))
+pool = [socket.create_connection(database.getsockname()) for _ in range(2)]
+open("database", "w").write("%s:%d" % database.getsockname())
+server = socket.socket(fileno=3)
+server.setblocking(True)
+while not (client := server.accept()[0]).recv(100):
+    pass
+print("WARN oldest", "WARN pool is empty", "plain \033[2J", "INFO routine", sep="\n", file=sys.stderr)
+for task in range(5):
+    print(f"[12:00: ERROR/MainProcess] task {task} failed\nWARN retry {task}", file=sys.stderr)
+open("resume").read()
+while True:
+    server.accept()
+END
+	mkfifo resume
+	start_app "command = sh -c 'python3 shop.py; true'
+listen = 127.0.0.1:$PORT
+take = fds
+stop_group = yes
+stop_timeout = 1s"
+	for _ in 1 2 3 4; do
+		curl -s "http://127.0.0.1:$PORT/" 3>&- &
+		PIDS+=("$!")
+	done
+	retry_until 60 why_has '^shop: 3 clients are waiting to be accepted'
+	ctl ls --json | json_holds 'any(.apps[].findings[]; .kind == "long_queue")'
+	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
+	for app in "" shop; do
+		run -0 ctl why $app
+		[[ $output == *"waiting for an answer: 1 of 4,"* ]]
+		[[ $output == *"2 connections to $(< database), nothing received"* ]]
+		[[ $output == *"last error "*"(5 similar): "*"task 4 failed"*"pool is empty"*plain*"retry 4"* ]]
+		[[ $output != *@(oldest|routine|queued for|$'\033')* ]]
+	done
+	echo > resume
+	await_findings
+	stop_master
 }

@@ -30,4 +30,6 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/stopall.c \
 	src/brood/commands/stopall.h \
 	src/brood/commands/topverb.c \
-	src/brood/commands/why.c
+	src/brood/commands/why.c \
+	src/brood/commands/whydetails.c \
+	src/brood/commands/whydetails.h

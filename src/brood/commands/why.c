@@ -8,6 +8,7 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/explain.h"
+#include "brood/commands/whydetails.h"
 #include "brood/lastwords.h"
 #include "brood/resolve.h"
 #include "brood/table.h"
@@ -16,11 +17,11 @@
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/when.h"
+#include "lib/reuseport/portstats.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/words.h"
 
-#define EVENTS_LINES 500
-#define SLOTS_SHOWN  4 /* without --verbose */
+#define SLOTS_SHOWN 4 /* without --verbose */
 
 static const char *
 state_of(const json_t *slot)
@@ -118,15 +119,10 @@ on_event(void *arg, const char *method, const json_t *params)
 static json_t *
 find_refusals(const struct cli *cli, struct target *t, const char *app)
 {
-	json_t *refusals = json_object(),
-	       *params = json_pack("{s:s, s:i}", "app", app, "lines", EVENTS_LINES);
-	struct failure ignored = {0};
+	json_t *refusals = json_object();
 
-	client_on_notification(t->instance.client, on_event, refusals);
-	json_decref(client_call(t->instance.client, "events", params,
-	    cli_deadline_us(cli, EXPLAIN_QUERY_MS), &ignored));
-	client_on_notification(t->instance.client, NULL, NULL);
-	failure_done(&ignored);
+	client_replay(t->instance.client, "events", app, cli_deadline_us(cli, EXPLAIN_QUERY_MS),
+	    on_event, refusals);
 	return refusals;
 }
 
@@ -529,6 +525,7 @@ print_why(const struct cli *cli, struct target *t, const json_t *app, const json
 
 	diagnosis_add_findings(&text, &d);
 	rows = print_diagnosis(cli, &text);
+	rows += whydetails_print(&cli->term, why, app);
 	if (rows > 0) {
 		(void)putchar('\n');
 		rows++;
@@ -562,18 +559,36 @@ sum_up(const struct cli *cli, struct client *client, const json_t *app, const js
 	diagnosis_add_findings(&text, &d);
 	diagnosis_add_failures(&text, why);
 	rows += print_diagnosis(cli, &text);
+	rows += whydetails_print(&cli->term, why, app);
 	return rows + print_sandbox_problems(cli, why) > 0;
 }
 
-/* Sums up the apps of one master, and adds those that have nothing to explain to quiet. Returns an exit code. */
+/* Adds an app without findings to groups, which maps a label to a list of names. That nothing is wrong is known
+ * only if brood sees the app's responses or checks its health. */
+static void
+add_to_group(json_t *groups, const json_t *app, bool has_details)
+{
+	const char *label = term_state_label(text_of(app, "state")), *names;
+	bool is_monitored = json_is_true(json_object_get(app, "monitored"));
+
+	if (json_array_size(json_object_get(app, "findings")) > 0 || !overview_app_is_well(app))
+		return;
+	if (strcmp(text_of(app, "state"), "ready") == 0)
+		label = is_monitored && !has_details ? "no problems" : "running";
+	names = text_of(groups, label);
+	(void)json_object_set_new(
+	    groups, label, json_pack("s++", names, *names ? ", " : "", text_of(app, "name")));
+}
+
+/* Sums up the apps of one master. Returns an exit code. */
 static int
-sum_up_master(const struct cli *cli, struct instance *in, struct str *quiet)
+sum_up_master(
+    const struct cli *cli, struct instance *in, const struct port_sockets *sockets, json_t *groups)
 {
 	struct failure f = {0};
 	const json_t *app;
 	json_t *why;
 	size_t i;
-	int code;
 
 	json_array_foreach(json_object_get(in->status, "apps"), i, app)
 	{
@@ -581,18 +596,40 @@ sum_up_master(const struct cli *cli, struct instance *in, struct str *quiet)
 
 		why = client_call(in->client, "why", json_pack("{s:s}", "app", name),
 		    cli_deadline_us(cli, EXPLAIN_QUERY_MS), &f);
-		if (!why) {
-			code = cli_fail_with(cli, &f);
-			failure_done(&f);
-			return code;
-		}
-		if (!sum_up(cli, in->client, app, why)) {
-			str_add(quiet, quiet->len > 0 ? ", " : "");
-			str_add(quiet, name);
-		}
+		if (!why)
+			return cli_fail_done(cli, &f);
+		whydetails_collect(why, in, app, sockets, cli_deadline_us(cli, EXPLAIN_QUERY_MS));
+		add_to_group(groups, app, sum_up(cli, in->client, app, why));
 		json_decref(why);
 	}
 	return CLI_OK;
+}
+
+/* Returns the first exit code that is not CLI_OK, if any. */
+static int
+sum_up_masters(const struct cli *cli, const struct instance_list *l)
+{
+	json_t *groups = json_object(), *names;
+	struct port_sockets sockets;
+	int result = CLI_OK, code;
+	const char *label;
+
+	findings_add(l->items, l->len);
+	(void)portstats_list(&sockets);
+	for (size_t i = 0; i < l->len; i++) {
+		if (l->items[i].state != INSTANCE_RUNNING)
+			continue;
+		code = sum_up_master(cli, &l->items[i], &sockets, groups);
+		result = result ? result : code;
+	}
+	json_object_foreach(groups, label, names)
+	{
+		(void)term_printf(&cli->term, "  ", "%s: %s", label, json_string_value(names));
+	}
+	puts("`brood why APP` has the details");
+	json_decref(groups);
+	portstats_done(&sockets);
+	return result;
 }
 
 /* Sums up all apps of all masters, or of the target's, and sets *ret_code. Returns false, and does nothing,
@@ -602,9 +639,7 @@ explain_all(const struct cli *cli, const struct target *t, int *ret_code)
 {
 	struct failure ignored = {0};
 	struct instance_list l;
-	struct str quiet = {0};
 	size_t apps = 0;
-	int code;
 
 	if (instance_list_scan(target_scope(cli, t), t->instance_name, true, &l, &ignored) < 0) {
 		failure_done(&ignored);
@@ -612,20 +647,8 @@ explain_all(const struct cli *cli, const struct target *t, int *ret_code)
 	}
 	for (size_t i = 0; i < l.len; i++)
 		apps += json_array_size(json_object_get(l.items[i].status, "apps"));
-	*ret_code = CLI_OK;
 	if (apps > 1)
-		findings_add(l.items, l.len);
-	for (size_t i = 0; apps > 1 && i < l.len; i++) {
-		if (l.items[i].state != INSTANCE_RUNNING)
-			continue;
-		code = sum_up_master(cli, &l.items[i], &quiet);
-		*ret_code = *ret_code ? *ret_code : code;
-	}
-	if (quiet.len > 0)
-		(void)term_printf(&cli->term, "  ", "no problems: %s", str_text(&quiet));
-	if (apps > 1)
-		puts("`brood why APP` has the details");
-	str_free(&quiet);
+		*ret_code = sum_up_masters(cli, &l);
 	instance_list_done(&l);
 	return apps > 1;
 }
@@ -645,6 +668,7 @@ int
 cmd_why(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
+	struct port_sockets sockets;
 	int code = CLI_SYSTEM;
 	const json_t *app;
 	json_t *why;
@@ -658,6 +682,11 @@ cmd_why(const struct cli *cli, struct target *t)
 		return code;
 	app = ask_findings(cli, t, text_of(why, "app"));
 	(void)json_object_set(why, "findings", json_object_get(app, "findings"));
+	findings_drop_stale_figures(json_object_get(why, "slots"));
+	(void)portstats_list(&sockets);
+	whydetails_collect(
+	    why, &t->instance, app, &sockets, cli_deadline_us(cli, EXPLAIN_QUERY_MS));
+	portstats_done(&sockets);
 	if (cli->json)
 		(void)cli_print_json(cli, why, false);
 	else

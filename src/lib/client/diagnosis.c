@@ -13,8 +13,7 @@
 #include "lib/client/when.h"
 #include "lib/util/str.h"
 
-#define LOG_AGE_MS 300000
-#define MINUTE_MS  60000
+#define MINUTE_MS 60000
 
 static void add_line(struct str *out, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
@@ -36,17 +35,18 @@ static void
 add_http_details(struct str *out, const struct diagnosis *d)
 {
 	const json_t *failed = json_object_get(d->why, "failed_request");
-	struct str error = {0};
+	json_t *details = json_incref(json_object_get(d->why, "details"));
 
 	if (number_of(failed, "status") > 0)
 		add_line(out, "  last: %s (%lld)", text_of(failed, "request"),
 		    (long long)number_of(failed, "status"));
 	else if (failed)
 		add_line(out, "  last: %s", text_of(failed, "request"));
-	if (lasterror_in_log(
-	        &error, d->client, text_of(d->app, "name"), LOG_AGE_MS, d->deadline_us))
-		add_line(out, "  | %s", str_text(&error));
-	str_free(&error);
+	if (!details)
+		details = lasterror_read_log(d->client, text_of(d->app, "name"), d->deadline_us);
+	if (json_object_get(details, "last_error"))
+		add_line(out, "  | %s", text_of(json_object_get(details, "last_error"), "line"));
+	json_decref(details);
 }
 
 static void

@@ -19,7 +19,7 @@ struct str;
 struct diagnosis {
 	const json_t *app; /* from the status, with its findings */
 	const json_t *why; /* the result of "why"; NULL = no details */
-	struct client *client; /* for the last error in the log */
+	struct client *client; /* for the last error in the log, unless why has "details" */
 	uint64_t deadline_us;
 	bool shows_slots; /* the caller explains each slot, so findings about one are left out */
 };

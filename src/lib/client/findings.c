@@ -10,8 +10,10 @@
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/usage.h"
+#include "lib/client/waits.h"
 #include "lib/format/releasename.h"
 #include "lib/proto/printable.h"
+#include "lib/reuseport/portstats.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
@@ -20,6 +22,7 @@
 #define ERRORS_FRESH_MS    60000 /* the age of the last one */
 #define DEPLOY_BEFORE_MS   600000 /* from a deploy to the first 5xx response */
 #define FDS_MIN_PERCENT    90
+#define QUEUE_LONG_MS      5000
 
 /* A check leaves the text empty if it finds nothing. */
 struct finding {
@@ -96,8 +99,11 @@ add_failure(struct finding *f, const json_t *app)
 
 	f->slot = find_worst_slot(app, score_failure, NULL);
 	reason = text_of(f->slot, "reason");
-	/* Omit the delay, which is stale: it was computed when the back-off began. */
-	if (strncmp(reason, delay, strlen(delay)) == 0 && (colon = strstr(reason, ": ")))
+	/* Omit the delay, which is stale: it was computed when the back-off began. Masters before 0.5.0
+	 * lack "failure". */
+	if (json_object_get(f->slot, "failure"))
+		reason = text_of(f->slot, "failure");
+	else if (strncmp(reason, delay, strlen(delay)) == 0 && (colon = strstr(reason, ": ")))
 		reason = colon + strlen(": ");
 	if (*reason)
 		str_addf(&f->text, ": %s", reason);
@@ -188,6 +194,28 @@ check_crashes_often(struct finding *f, const json_t *app)
 }
 
 /* --- workers that look ready --- */
+
+static json_int_t
+score_serving(const json_t *slot)
+{
+	return has_state(slot, "serving");
+}
+
+static void
+check_long_queue(struct finding *f, const json_t *app)
+{
+	const json_t *queue = json_object_get(app, "long_queue");
+	long long count = number_of(queue, "queued");
+	char age[32];
+
+	/* If no worker is serving, more of them would not help. */
+	if (!queue || !find_worst_slot(app, score_serving, NULL))
+		return;
+	str_addf(&f->text, "%lld %s waiting to be accepted, for up to %s", count,
+	    count == 1 ? "client is" : "clients are", age_text(number_of(queue, "queued_ms"), age));
+	str_addf(&f->advice, "add workers with `brood scale %s N`, or see `brood stack %s`",
+	    text_of(app, "name"), text_of(app, "name"));
+}
 
 static void
 describe_errors(struct finding *f, const char *name, const json_t *recent)
@@ -289,6 +317,15 @@ check_log_loss(struct finding *f, const json_t *app)
 /* --- releases --- */
 
 static void
+check_failed_deploy(struct finding *f, const json_t *app)
+{
+	if (!json_is_true(json_object_get(app, "failed_in_place")) || number_of(app, "ready") == 0)
+		return;
+	str_add(&f->text, "the version on disk failed to start, so a crash may cause an outage");
+	str_addf(&f->advice, "fix or restore it, then run `brood reload %s`", text_of(app, "name"));
+}
+
+static void
 check_two_releases(struct finding *f, const json_t *app)
 {
 	if (!*text_of(app, "other_release"))
@@ -319,8 +356,10 @@ static const struct {
     {"stalled", check_stalled},
     {"crashes_often", check_crashes_often},
     {"http_errors", check_http_errors},
+    {"long_queue", check_long_queue},
     {"skipped_runs", check_skipped_runs},
     {"log_loss", check_log_loss},
+    {"failed_deploy", check_failed_deploy},
     {"two_releases", check_two_releases},
     {"rejected_release", check_rejected_release},
 };
@@ -350,17 +389,67 @@ findings_list(const json_t *app)
 	return list;
 }
 
+bool
+findings_has(const json_t *app, const char *kind)
+{
+	const json_t *list = json_object_get(app, "findings");
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (strcmp(text_of(json_array_get(list, i), "kind"), kind) == 0)
+			return true;
+	return false;
+}
+
+void
+findings_drop_stale_figures(const json_t *slots)
+{
+	for (size_t i = 0; i < json_array_size(slots); i++) {
+		json_t *worker = json_object_get(json_array_get(slots, i), "worker");
+		const char *reason = text_of(worker, "reason"), *colon = strrchr(reason, ':');
+
+		if (colon && strstr(colon, " queued for "))
+			(void)json_object_set_new(
+			    worker, "reason", json_stringn(reason, (size_t)(colon - reason)));
+	}
+}
+
+static json_int_t
+score_responses(const json_t *slot)
+{
+	const json_t *beat = json_object_get(json_object_get(slot, "worker"), "beat");
+
+	return json_object_get(beat, "errors") ? number_of(beat, "requests") : 0;
+}
+
+static void
+add_to_app(json_t *app, const struct instance *in, const struct port_sockets *sockets)
+{
+	json_t *clients = waits_count_clients(app, sockets);
+
+	if (number_of(clients, "queued_ms") > QUEUE_LONG_MS && usage_is_visible(in))
+		(void)json_object_set(app, "long_queue", clients);
+	json_decref(clients);
+	if (find_worst_slot(app, score_responses, NULL))
+		(void)json_object_set_new(app, "monitored", json_true());
+	findings_drop_stale_figures(json_object_get(app, "slots"));
+	(void)json_object_set_new(app, "findings", findings_list(app));
+}
+
 void
 findings_add(const struct instance *items, size_t len)
 {
+	struct port_sockets sockets = {0};
 	json_t *app;
 	size_t k;
 
 	usage_add(items, len);
+	if (portstats_has_queue())
+		(void)portstats_list(&sockets);
 	for (size_t i = 0; i < len; i++) {
 		json_array_foreach(json_object_get(items[i].status, "apps"), k, app)
 		{
-			(void)json_object_set_new(app, "findings", findings_list(app));
+			add_to_app(app, &items[i], &sockets);
 		}
 	}
+	portstats_done(&sockets);
 }

@@ -14,6 +14,7 @@
 #define BROOD_CLIENT_FINDINGS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 struct instance;
@@ -22,7 +23,12 @@ struct instance;
  * status lacks gives no finding. */
 json_t *findings_list(const json_t *app);
 
-/* Calls usage_add(), and then sets the member "findings" of each app in the statuses of items[0..len). */
+/* Calls usage_add(), and then sets "findings", "long_queue" and "monitored" (brood(1)) for each app in the
+ * statuses of items[0..len). */
 void findings_add(const struct instance *items, size_t len);
+/* Returns true if findings_add() gave the app a finding of that kind. */
+bool findings_has(const json_t *app, const char *kind);
+/* Removes the stale figures that a master before 0.5.0 has in a stalled worker's reason. findings_add() does this. */
+void findings_drop_stale_figures(const json_t *slots);
 
 #endif

@@ -16,7 +16,8 @@
 #include "lib/client/rpcclient.h"
 #include "lib/client/when.h"
 
-#define LOG_LINES    2000
+#define LOG_AGE_MS   300000
+#define LOG_ENTRIES  3
 #define NODE_TRAILER "Node.js v" /* ends the report of an uncaught exception */
 
 /* Returns true for a line that only says that the program has failed, or is a warning without a level. */
@@ -108,10 +109,12 @@ static const char *
 find_exit_error(const json_t *record)
 {
 	const char *words = text_of(record, "last_words"), *output = text_of(record, "last_output");
+	const json_t *has_stack = json_object_get(record, "has_stack");
 	const char *line;
 
-	if (word_begins(words, "Blocked in "))
-		return words; /* the master has put the stuck thread there */
+	/* The master has put the stuck thread first. Before 0.5.0, only the text says so. */
+	if (has_stack ? json_is_true(has_stack) : word_begins(words, "Blocked in "))
+		return words;
 	if (strcmp(text_of(record, "signal"), "KILL") == 0)
 		return NULL;
 	line = strstr(words, "\n" NODE_TRAILER) ? NULL : lasterror_find(output);
@@ -134,9 +137,34 @@ lasterror_of_exit(struct str *out, const json_t *record)
 
 struct log_search {
 	struct linelevel_run runs[64][2]; /* by slot and stream, because their lines interleave */
-	uint64_t max_age_ms;
-	struct str found;
+	json_t *entries; /* by their text without digits, oldest first */
+	json_t *last_error; /* one of them, or NULL */
 };
+
+/* Lines that differ only in numbers, such as a time or an ID, share an entry, which shows the latest. */
+static void
+keep_entry(struct log_search *s, const json_t *record, bool is_error)
+{
+	struct str line = {0}, key = {0};
+	json_t *entry;
+
+	add_error_line(&line, text_of(record, "line"));
+	str_add_char(&key, is_error ? 'E' : '-');
+	for (const char *c = str_text(&line); *c; c++)
+		if (*c < '0' || *c > '9')
+			str_add_char(&key, *c);
+	entry =
+	    json_pack("{s:s, s:s, s:I}", "line", str_text(&line), "time", text_of(record, "time"),
+	        "count", number_of(json_object_get(s->entries, str_text(&key)), "count") + 1);
+	if (is_error) {
+		json_decref(s->last_error);
+		s->last_error = json_incref(entry);
+	}
+	(void)json_object_del(s->entries, str_text(&key));
+	(void)json_object_set_new(s->entries, str_text(&key), entry);
+	str_free(&line);
+	str_free(&key);
+}
 
 static bool
 on_log_record(void *arg, const char *method, const json_t *record)
@@ -144,35 +172,34 @@ on_log_record(void *arg, const char *method, const json_t *record)
 	struct log_search *s = arg;
 	size_t slot = (size_t)number_of(record, "slot") % (sizeof(s->runs) / sizeof(*s->runs));
 	bool is_stderr = strcmp(text_of(record, "stream"), "err") == 0;
+	struct linelevel_run *run = &s->runs[slot][is_stderr];
 	const char *line = text_of(record, "line");
+	bool is_error = states_error(run, line, strlen(line));
+	bool is_notable = run->is_heading ? run->level <= LOG_LEVEL_WARN
+	                                  : is_stderr && run->trace.last == BACKTRACE_TEXT;
 	uint64_t ms;
 
-	if (strcmp(method, "log") == 0 &&
-	    states_error(&s->runs[slot][is_stderr], line, strlen(line)) &&
-	    when_parse(text_of(record, "time"), &ms) == 0 &&
-	    ms + s->max_age_ms >= clock_wall_ms()) {
-		str_reset(&s->found);
-		str_add(&s->found, line);
-	}
+	if (strcmp(method, "log") == 0 && is_notable &&
+	    when_parse(text_of(record, "time"), &ms) == 0 && ms + LOG_AGE_MS >= clock_wall_ms())
+		keep_entry(s, record, is_error);
 	return true;
 }
 
-bool
-lasterror_in_log(
-    struct str *out, struct client *c, const char *app, uint64_t max_age_ms, uint64_t deadline_us)
+json_t *
+lasterror_read_log(struct client *c, const char *app, uint64_t deadline_us)
 {
-	struct log_search s = {.max_age_ms = max_age_ms};
-	struct failure ignored = {0};
-	bool is_found;
+	struct log_search s = {.entries = json_object()};
+	json_t *others = json_array(), *entry;
+	const char *key;
 
-	client_on_notification(c, on_log_record, &s);
-	json_decref(client_call(c, "logs", json_pack("{s:s, s:i}", "app", app, "lines", LOG_LINES),
-	    deadline_us, &ignored));
-	client_on_notification(c, NULL, NULL);
-	failure_done(&ignored);
-	is_found = s.found.len > 0;
-	if (is_found)
-		add_error_line(out, str_text(&s.found));
-	str_free(&s.found);
-	return is_found;
+	client_replay(c, "logs", app, deadline_us, on_log_record, &s);
+	json_object_foreach(s.entries, key, entry)
+	{
+		if (entry != s.last_error)
+			(void)json_array_append(others, entry);
+		if (json_array_size(others) > LOG_ENTRIES)
+			(void)json_array_remove(others, 0);
+	}
+	json_decref(s.entries);
+	return json_pack("{s:o*, s:o}", "last_error", s.last_error, "log", others);
 }

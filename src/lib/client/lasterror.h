@@ -17,14 +17,14 @@ struct str;
 /* Returns the start of the last line of text that names an exception or is logged as an error, or NULL. */
 const char *lasterror_find(const char *text);
 
-/* The next two append one escaped line of at most LASTERROR_BYTES_MAX bytes, without a newline. A line of
- * JSON is reduced to its message. They return false, and append nothing, if there is no error. */
+/* Both of these give escaped lines of at most LASTERROR_BYTES_MAX bytes, without a newline. A line of JSON is
+ * reduced to its message. */
 
-/* Uses last_words and last_output of an exit record or a failed release command. If they name no error, it
- * takes the last line that has no level. The output of a worker that was killed explains nothing. */
+/* Appends the error in last_words and last_output of an exit record or a failed release command, or else the last
+ * line that has no level. Returns false if there is none. The output of a killed worker explains nothing. */
 bool lasterror_of_exit(struct str *out, const json_t *record);
-/* Asks the master for the app's recent lines, and clears the client's notification callback. */
-bool lasterror_in_log(
-    struct str *out, struct client *c, const char *app, uint64_t max_age_ms, uint64_t deadline_us);
+/* Returns a new object with the details "last_error" and "log" (FINDINGS in brood(1)), from the app's output of
+ * the last five minutes. Clears the client's notification callback. */
+json_t *lasterror_read_log(struct client *c, const char *app, uint64_t deadline_us);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -135,4 +136,22 @@ diag_receive(int fd, diag_fn fn, void *arg)
 	if (from.nl_pid != 0)
 		return 1;
 	return take_messages((const struct nlmsghdr *)buf, got, fn, arg);
+}
+
+size_t
+diag_copy_tcp_info(const struct inet_diag_msg *msg, size_t len, void *ret, size_t size)
+{
+	const struct rtattr *a = (const struct rtattr *)(msg + 1);
+	int64_t left = (int64_t)len - (int64_t)NLMSG_ALIGN(sizeof(*msg));
+
+	memset(ret, 0, size);
+	for (; RTA_OK(a, left); a = RTA_NEXT(a, left)) {
+		size_t has = RTA_PAYLOAD(a);
+
+		if (a->rta_type == INET_DIAG_INFO) {
+			memcpy(ret, RTA_DATA(a), has < size ? has : size);
+			return has;
+		}
+	}
+	return 0;
 }

@@ -44,5 +44,8 @@ typedef int (*diag_fn)(void *arg, const struct inet_diag_msg *msg, size_t len);
 /* Takes one part of the answer. 1: more may come. 0: that was all. Or a negative errno:
  * -EOPNOTSUPP where the kernel can't list TCP, or has no such connection. */
 int diag_receive(int fd, diag_fn fn, void *arg);
+/* Copies the struct tcp_info of a message to ret, padded with zeros to size bytes. Returns the length of the
+ * kernel's struct, or 0 if the message has none. */
+size_t diag_copy_tcp_info(const struct inet_diag_msg *msg, size_t len, void *ret, size_t size);
 
 #endif

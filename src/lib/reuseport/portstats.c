@@ -13,6 +13,7 @@
 #include <linux/filter.h>
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
+#include <linux/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +23,9 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/reuseport/diag.h"
+#include "lib/reuseport/steer.h"
 
+#define STATE_SYN_SENT  2
 #define STATE_TIME_WAIT 6
 #define TIMER_TIME_WAIT 3 /* idiag_timer of what remains of a destroyed socket, in FIN_WAIT2 too */
 #define CHECKS_MAX      6 /* port, family, and four words of an address */
@@ -48,40 +51,79 @@ is_any_address(const struct port_address *a)
 	return (a->ip[0] | a->ip[1] | a->ip[2] | a->ip[3]) == 0;
 }
 
+static void
+set_peer(struct port_socket *s, const struct inet_diag_msg *msg)
+{
+	const uint32_t *ip = msg->id.idiag_dst;
+	uint16_t port = ntohs(msg->id.idiag_dport);
+	bool is_short_v6 = msg->idiag_family == AF_INET6 && ip[0] == 0 && ip[1] == 0;
+
+	s->peer = (struct port_address){msg->idiag_family, port, {ip[0], ip[1], ip[2], ip[3]}};
+	if (is_short_v6 && ip[2] == htonl(0xffff))
+		s->peer = (struct port_address){AF_INET, port, {ip[3]}};
+	if (s->peer.family == AF_INET)
+		s->is_from_master = (ntohl(s->peer.ip[0]) & 0xffff0000) == STEER_NET;
+	else
+		s->is_from_master =
+		    is_short_v6 && ip[2] == 0 && ip[3] == htonl(1) && port >= STEER_PORT;
+}
+
 static int
 add_socket(void *arg, const struct inet_diag_msg *msg, size_t len)
 {
 	struct port_sockets *all = arg;
 	struct port_socket *s;
+	struct tcp_info info;
 
-	(void)len;
 	if (msg->idiag_timer == TIMER_TIME_WAIT)
 		return 0;
 	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) < 0)
 		return -ENOMEM;
+	(void)diag_copy_tcp_info(msg, len, &info, sizeof(info));
 	s = &all->items[all->len++];
 	*s = (struct port_socket){
 	    .local = {.family = msg->idiag_family, .port = ntohs(msg->id.idiag_sport)},
 	    .inode = msg->idiag_inode,
 	    .listens = msg->idiag_state == STATE_LISTEN,
+	    .is_connecting = msg->idiag_state == STATE_SYN_SENT,
+	    .is_established = msg->idiag_state == STATE_ESTABLISHED,
+	    .has_received = info.tcpi_data_segs_in > 0,
+	    .received_ms = info.tcpi_last_data_recv,
+	    .sent_ms = info.tcpi_last_data_sent,
 	};
 	memcpy(s->local.ip, msg->id.idiag_src, sizeof(s->local.ip));
+	s->is_unanswered =
+	    s->has_received &&
+	    (msg->idiag_rqueue > 0 || info.tcpi_data_segs_out == 0 || s->received_ms < s->sent_ms);
+	set_peer(s, msg);
 	return 0;
 }
 
 static int
-list_family(int fd, int family, struct port_sockets *all)
+walk_sockets(uint32_t states, diag_fn fn, void *arg)
 {
-	const uint32_t states =
-	    (STATES_ALL | 1u << STATE_LISTEN) & ~(1u << STATE_TIME_WAIT | 1u << STATE_SYN_RECV);
-	int r = diag_ask_all(fd, family, states, 0, false);
+	int fd = -1, r = diag_open(&fd);
 
-	if (r < 0)
-		return r;
-	do
-		r = diag_receive(fd, add_socket, all);
-	while (r > 0);
+	for (int i = 0; i < 2 && r == 0; i++) {
+		r = diag_ask_all(fd, i == 0 ? AF_INET : AF_INET6, states, 0, true);
+		while (r >= 0 && (r = diag_receive(fd, fn, arg)) > 0)
+			;
+	}
+	fd_close(&fd);
 	return r;
+}
+
+static int
+stop_at_queue(void *arg, const struct inet_diag_msg *msg, size_t len)
+{
+	(void)arg, (void)len;
+	return msg->idiag_rqueue > 0 ? -ECANCELED : 0;
+}
+
+bool
+portstats_has_queue(void)
+{
+	return walk_sockets(1u << STATE_LISTEN, stop_at_queue, NULL) == -ECANCELED;
 }
 
 static int
@@ -89,20 +131,19 @@ compare_ports(const void *a, const void *b)
 {
 	const struct port_socket *x = a, *y = b;
 
-	return x->local.port - y->local.port;
+	return x->local.port != y->local.port ? x->local.port - y->local.port
+	                                      : y->listens - x->listens;
 }
 
 int
 portstats_list(struct port_sockets *ret)
 {
-	int fd = -1, r = diag_open(&fd);
+	const uint32_t states =
+	    (STATES_ALL | 1u << STATE_LISTEN) & ~(1u << STATE_TIME_WAIT | 1u << STATE_SYN_RECV);
+	int r;
 
 	*ret = (struct port_sockets){0};
-	if (r == 0)
-		r = list_family(fd, AF_INET, ret);
-	if (r == 0)
-		r = list_family(fd, AF_INET6, ret);
-	fd_close(&fd);
+	r = walk_sockets(states, add_socket, ret);
 	if (ret->len > 0)
 		qsort(ret->items, ret->len, sizeof(*ret->items), compare_ports);
 	return r;

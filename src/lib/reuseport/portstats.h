@@ -24,9 +24,13 @@ bool portstats_parse(const char *text, uint16_t port, struct port_address *ret);
 struct port_sockets {
 	struct port_socket {
 		struct port_address local;
+		struct port_address peer; /* an IPv4-mapped address is given as IPv4 */
 		uint32_t inode; /* 0: not accepted yet, or closed by its program */
-		bool listens;
-	} * items; /* sorted by port */
+		uint32_t received_ms, sent_ms; /* since the last data, or else the handshake */
+		bool listens, is_connecting, is_established, has_received;
+		bool is_unanswered; /* the peer's last data is unread, or newer than ours */
+		bool is_from_master; /* a test connection or a health check (steer.h) */
+	} * items; /* sorted by local port, with each port's listeners first */
 	size_t len, cap;
 };
 
@@ -34,6 +38,8 @@ struct port_sockets {
  * 0 or a negative errno. Release *ret with portstats_done() in either case. */
 int portstats_list(struct port_sockets *ret);
 void portstats_done(struct port_sockets *all);
+/* Returns true if any listener has a connection to accept. This is much cheaper than the list. */
+bool portstats_has_queue(void);
 /* Returns the next socket at that address after `last`, or the first one if last is NULL. Returns
  * NULL at the end. */
 const struct port_socket *portstats_next(

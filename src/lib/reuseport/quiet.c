@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <linux/sockios.h>
 #include <linux/tcp.h> /* the long struct tcp_info; not together with <netinet/tcp.h> */
-#include <linux/rtnetlink.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -378,24 +377,6 @@ holds_inode(void *arg, ino_t inode)
 	return bsearch(&key, k->inodes, k->inodes_len, sizeof(key), compare_inodes) != NULL;
 }
 
-static int
-find_info(const struct inet_diag_msg *msg, size_t len, struct tcp_info *ret)
-{
-	const struct rtattr *a = (const struct rtattr *)(msg + 1);
-	int64_t left = (int64_t)len - (int64_t)NLMSG_ALIGN(sizeof(*msg));
-
-	for (; RTA_OK(a, left); a = RTA_NEXT(a, left)) {
-		size_t size = RTA_PAYLOAD(a);
-
-		if (a->rta_type != INET_DIAG_INFO || !is_whole(size))
-			continue;
-		memset(ret, 0, sizeof(*ret));
-		memcpy(ret, RTA_DATA(a), size < sizeof(*ret) ? size : sizeof(*ret));
-		return 0;
-	}
-	return -EOPNOTSUPP;
-}
-
 /* The peer's end is a byte to be read, until it is. */
 static int
 take_conn(void *arg, const struct inet_diag_msg *msg, size_t len)
@@ -409,7 +390,7 @@ take_conn(void *arg, const struct inet_diag_msg *msg, size_t len)
 	if ((msg->idiag_state != STATE_ESTABLISHED && !end) ||
 	    !holds_inode(k, inode))
 		return 0;
-	error = find_info(msg, len, &info);
+	error = is_whole(diag_copy_tcp_info(msg, len, &info, sizeof(info))) ? 0 : -EOPNOTSUPP;
 	if (error < 0)
 		return error;
 	return add_conn(k, inode, &info, msg->idiag_rqueue > end ? msg->idiag_rqueue - end : 0);

@@ -1,0 +1,202 @@
+/*
+ * whydetails: collects the details as JSON, and prints them from that, so that --json shows the same facts.
+ */
+#include "brood/commands/whydetails.h"
+
+#include <string.h>
+
+#include "lib/client/findings.h"
+#include "lib/client/instance.h"
+#include "lib/client/lasterror.h"
+#include "lib/client/member.h"
+#include "lib/client/term.h"
+#include "lib/client/usage.h"
+#include "lib/client/waits.h"
+#include "lib/client/when.h"
+
+#define PEERS_SHOWN      4
+#define SILENCE_GAP_MS   5000 /* between the busiest and the quietest connection, to show both */
+#define THROTTLED_MIN_MS 1000
+#define INDENT           "    "
+
+static bool
+on_kill_event(void *details, const char *method, const json_t *event)
+{
+	json_int_t count = number_of(json_object_get(details, "oom_kill"), "count");
+
+	if (strcmp(method, "event") == 0 && strcmp(text_of(event, "event"), "process_killed") == 0)
+		(void)json_object_set_new(details, "oom_kill",
+		    json_pack("{s:s, s:I}", "time", text_of(event, "time"), "count", count + 1));
+	return true;
+}
+
+/* Returns the figures of the worker that max_cpu has delayed most, or NULL. */
+static json_t *
+find_throttled(const json_t *app)
+{
+	const json_t *slot, *worst = NULL;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		const json_t *worker = json_object_get(slot, "worker");
+
+		if (number_of(worker, "throttled_ms") > number_of(worst, "throttled_ms"))
+			worst = worker;
+	}
+	if (number_of(worst, "throttled_ms") < THROTTLED_MIN_MS)
+		return NULL;
+	return json_pack("{s:I, s:I}", "throttled_ms", number_of(worst, "throttled_ms"),
+	    "uptime_ms", number_of(worst, "uptime_ms"));
+}
+
+void
+whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
+    const struct port_sockets *sockets, uint64_t deadline_us)
+{
+	json_t *details = lasterror_read_log(in->client, text_of(why, "app"), deadline_us);
+
+	client_replay(
+	    in->client, "events", text_of(why, "app"), deadline_us, on_kill_event, details);
+	/* Setting a member to NULL does nothing. */
+	(void)json_object_set_new(details, "max_cpu", find_throttled(app));
+	if (usage_is_visible(in)) {
+		(void)json_object_set_new(details, "clients", waits_count_clients(app, sockets));
+		(void)json_object_set_new(details, "peers", waits_list_peers(app, sockets));
+	}
+	(void)json_object_set_new(why, "details", details);
+}
+
+/* Returns true if a log entry is among the last words of a failure that `why` reports. */
+static bool
+is_last_word(const json_t *why, const json_t *entry)
+{
+	static const char *const failures[] = {"last_crash", "failed_release_command"};
+
+	for (size_t i = 0; i < sizeof(failures) / sizeof(*failures); i++) {
+		const json_t *record = json_object_get(why, failures[i]);
+
+		if (strcmp(text_of(entry, "time"), text_of(record, "time")) <= 0 &&
+		    (strstr(text_of(record, "last_words"), text_of(entry, "line")) ||
+		        strstr(text_of(record, "last_output"), text_of(entry, "line"))))
+			return true;
+	}
+	return false;
+}
+
+static size_t
+print_log_entry(const struct term *t, const json_t *why, const char *what, const json_t *entry)
+{
+	char ago[48], times[48] = "";
+
+	if (!entry || is_last_word(why, entry))
+		return 0;
+	when_format_ago(text_of(entry, "time"), ago, sizeof(ago));
+	if (number_of(entry, "count") > 1)
+		(void)snprintf(
+		    times, sizeof(times), " (%lld similar)", (long long)number_of(entry, "count"));
+	return term_printf(t, INDENT, "%s: %s %s%s: %s", text_of(why, "app"), what, ago, times,
+	    text_of(entry, "line"));
+}
+
+static size_t
+print_clients(const struct term *t, const json_t *app, const json_t *clients)
+{
+	const char *name = text_of(app, "name");
+	size_t rows = 0;
+	char age[32];
+
+	if (number_of(clients, "queued") > 0 && !findings_has(app, "long_queue"))
+		rows +=
+		    term_printf(t, INDENT, "%s: clients waiting to be accepted: %lld, for up to %s",
+		        name, (long long)number_of(clients, "queued"),
+		        age_text(number_of(clients, "queued_ms"), age));
+	if (number_of(clients, "unanswered") > 0)
+		rows += term_printf(t, INDENT,
+		    "%s: clients waiting for an answer: %lld of %lld, for up to %s", name,
+		    (long long)number_of(clients, "unanswered"),
+		    (long long)number_of(clients, "connected"),
+		    age_text(number_of(clients, "unanswered_ms"), age));
+	return rows;
+}
+
+static size_t
+print_peer(const struct term *t, const char *app, const char *address, const json_t *peer)
+{
+	long long all = number_of(peer, "connections"), connecting = number_of(peer, "connecting");
+	json_int_t last_ms = number_of(peer, "received_ms_ago");
+	json_int_t longest_ms = number_of(peer, "longest_silence_ms");
+	struct str line = {0};
+	char age[32];
+
+	term_add(&line, false, TINT_NONE, app);
+	str_addf(&line, ": %lld connection%s to %s", all, all == 1 ? "" : "s", address);
+	if (connecting > 0)
+		str_addf(&line, ", %lld still connecting", connecting);
+	if (json_object_get(peer, "received_ms_ago")) {
+		str_addf(&line, ", last byte received %s ago", age_text(last_ms, age));
+		if (longest_ms - last_ms >= SILENCE_GAP_MS)
+			str_addf(&line, " (%s on the quietest)", age_text(longest_ms, age));
+	} else if (connecting < all) {
+		str_addf(&line, ", nothing received in %s", age_text(longest_ms, age));
+	}
+	return term_print_line(t, &line, INDENT);
+}
+
+/* Prints the addresses with the most connections. */
+static size_t
+print_peers(const struct term *t, const char *app, json_t *peers)
+{
+	json_t *left = json_copy(peers), *peer;
+	size_t rows = 0;
+
+	for (int i = 0; i < PEERS_SHOWN && json_object_size(left) > 0; i++) {
+		const char *address, *best_address = "";
+		const json_t *best = NULL;
+
+		json_object_foreach(left, address, peer)
+		{
+			if (number_of(peer, "connections") > number_of(best, "connections")) {
+				best = peer;
+				best_address = address;
+			}
+		}
+		rows += print_peer(t, app, best_address, best);
+		(void)json_object_del(left, best_address);
+	}
+	if (json_object_size(left) > 0)
+		rows +=
+		    term_printf(t, INDENT, "  ... and %zu more (--json)", json_object_size(left));
+	json_decref(left);
+	return rows;
+}
+
+size_t
+whydetails_print(const struct term *t, const json_t *why, const json_t *app)
+{
+	const json_t *details = json_object_get(why, "details"), *entry;
+	const json_t *oom = json_object_get(details, "oom_kill");
+	const json_t *cpu = json_object_get(details, "max_cpu");
+	const char *name = text_of(why, "app");
+	size_t rows = print_clients(t, app, json_object_get(details, "clients")), i;
+	char ago[48], lost[32], uptime[32];
+
+	rows += print_peers(t, name, json_object_get(details, "peers"));
+	when_format_ago(text_of(oom, "time"), ago, sizeof(ago));
+	if (oom)
+		rows += term_printf(t, INDENT,
+		    "%s: out of memory: the kernel killed a child process %s (%lld so far)", name,
+		    ago, (long long)number_of(oom, "count"));
+	if (cpu)
+		rows += term_printf(t, INDENT, "%s: `max_cpu` has delayed a worker by %s in %s",
+		    name, age_text(number_of(cpu, "throttled_ms"), lost),
+		    age_text(number_of(cpu, "uptime_ms"), uptime));
+	if (!findings_has(app, "http_errors"))
+		rows +=
+		    print_log_entry(t, why, "last error", json_object_get(details, "last_error"));
+	json_array_foreach(json_object_get(details, "log"), i, entry)
+	{
+		rows += print_log_entry(t, why, "logged", entry);
+	}
+	return rows;
+}

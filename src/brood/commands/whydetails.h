@@ -1,0 +1,22 @@
+/*
+ * whydetails: what the log, the kernel and the events say about any app, in any language. A healthy app has
+ * details too, so they are stated without a verdict. They can hold secrets.
+ */
+#ifndef BROOD_COMMANDS_WHYDETAILS_H
+#define BROOD_COMMANDS_WHYDETAILS_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+struct instance;
+struct port_sockets;
+struct term;
+
+/* Sets why["details"] (FINDINGS in brood(1)) for app, which is part of in->status. Leaves out what cannot be
+ * read. deadline_us is for the queries to the master. */
+void whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
+    const struct port_sockets *sockets, uint64_t deadline_us);
+/* Prints the details that neither a finding nor a crash already shows. Returns the number of rows. */
+size_t whydetails_print(const struct term *t, const json_t *why, const json_t *app);
+
+#endif
