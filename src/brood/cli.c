@@ -343,6 +343,10 @@ parse_rest(struct cli *cli, int argc, char **argv)
 	for (int i = 0; i < argc;) {
 		int n = 1;
 
+		if (cli->verb->is_foreign) {
+			cli->args[cli->args_len++] = argv[i++];
+			continue;
+		}
 		if (strcmp(argv[i], "--") == 0) {
 			cli->dashes = true;
 			cli->command_at = cli->args_len;
@@ -437,7 +441,7 @@ check_utf8(const struct cli *cli)
 	    verb_takes(cli->verb, FLAG_WORKERS) || cli->verb->target == TARGET_APP_COMMAND;
 	size_t len = runs_command ? cli->command_at : cli->args_len;
 
-	if (cli->verb->target == TARGET_IMPORT)
+	if (cli->verb->target == TARGET_IMPORT || cli->verb->is_foreign)
 		return 0;
 	for (size_t i = 0; i < len; i++) {
 		const char *arg = cli->args[i];
@@ -510,7 +514,8 @@ cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit)
 {
 	static char *const help[] = {(char *)"help", NULL}, *const ls[] = {(char *)"ls", NULL};
 	const char *dir = getenv("BROOD_RUN_DIR");
-	int i = 1;
+	const struct verb *linked = argc > 0 ? verb_find(path_base(argv[0])) : NULL;
+	int i = linked && linked->is_foreign ? 0 : 1;
 	int rest;
 
 	init(cli);
@@ -528,7 +533,9 @@ cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit)
 		i += n;
 	}
 	cli->bare = i == argc && !cli->help;
-	if (find_verb(cli, cli->help ? help : cli->bare ? ls : argv + i) < 0)
+	if (i == 0)
+		cli->verb = linked;
+	else if (find_verb(cli, cli->help ? help : cli->bare ? ls : argv + i) < 0)
 		return usage(ret_exit);
 	/* "brood --help VERB" is "brood help VERB". */
 	rest = cli->help || i == argc ? i : i + 1;

@@ -16,6 +16,7 @@
 #include "brood/verb.h"
 #include "lib/rundir/rundir.h"
 
+struct fileapps_input;
 struct table;
 
 struct string_list {
@@ -57,6 +58,9 @@ struct cli {
 	bool all_users;
 	bool dashes; /* "--": what follows is a command */
 	bool bare; /* brood without a verb */
+	/* Only `brood pm2` sets these. */
+	bool raw; /* logs: no prefix */
+	const struct fileapps_input *pm2;
 	/* arguments after the verb */
 	char **args;
 	size_t args_len;

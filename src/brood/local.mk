@@ -36,6 +36,7 @@ include src/brood/commands/local.mk
 include src/brood/direct/local.mk
 include src/brood/import/local.mk
 include src/brood/logs/local.mk
+include src/brood/pm2/local.mk
 include src/brood/start/local.mk
 
 bin_PROGRAMS += brood

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/units.h"
 #include "brood/cli.h"
@@ -30,30 +29,6 @@ put_app_first(struct cli *cli)
 	cli->args[1] = first;
 }
 
-/* Runs the handler once, for `len` of the names from `first` on. Each run has its own --timeout. */
-static int
-run_handler(const struct cli *parsed, const json_t *names, size_t first, size_t len)
-{
-	struct target *targets = calloc(len, sizeof(*targets));
-	struct cli cli = *parsed;
-	struct failure f = {0};
-	int r = 0, code;
-
-	if (!targets)
-		return cli_fail(parsed, CLI_SYSTEM, "out of memory");
-	cli.started_us = clock_now_us();
-	for (size_t i = 0; i < len && r == 0; i++) {
-		r = target_resolve(&cli, json_array_get(names, first + i), &targets[i], &f);
-		targets[i].next = i + 1 < len ? &targets[i + 1] : NULL;
-	}
-	code = r < 0 ? cli_fail_with(&cli, &f) : cli.verb->run(&cli, targets);
-	for (size_t i = 0; i < len; i++)
-		target_done(&targets[i]);
-	free(targets);
-	failure_done(&f);
-	return code;
-}
-
 /* Runs the verb for each app, unless it takes them all at once. Returns the first exit code that is not 0. */
 static int
 run_for_apps(const struct cli *cli, const json_t *names)
@@ -66,7 +41,7 @@ run_for_apps(const struct cli *cli, const json_t *names)
 		len = 0;
 	for (size_t i = 0; i < len && (i == 0 || !interrupt_pending()); i += step) {
 		if (!everywhere_run(cli, text_of(json_array_get(names, i), "name"), &r))
-			r = run_handler(cli, names, i, step);
+			r = target_run(cli, names, i, step);
 		code = code ? code : r;
 	}
 	return code;

@@ -19,6 +19,7 @@
 #include "lib/conf/conf.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/lastmaster.h"
+#include "lib/util/clock.h"
 #include "lib/util/mem.h"
 
 struct target
@@ -657,4 +658,27 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 		return target_connect(cli, ret, f);
 	}
 	return 0;
+}
+
+int
+target_run(const struct cli *parsed, const json_t *names, size_t first, size_t len)
+{
+	struct target *targets = calloc(len, sizeof(*targets));
+	struct cli cli = *parsed;
+	struct failure f = {0};
+	int r = 0, code;
+
+	if (!targets)
+		return cli_fail(parsed, CLI_SYSTEM, "out of memory");
+	cli.started_us = clock_now_us();
+	for (size_t i = 0; i < len && r == 0; i++) {
+		r = target_resolve(&cli, json_array_get(names, first + i), &targets[i], &f);
+		targets[i].next = i + 1 < len ? &targets[i + 1] : NULL;
+	}
+	code = r < 0 ? cli_fail_with(&cli, &f) : cli.verb->run(&cli, targets);
+	for (size_t i = 0; i < len; i++)
+		target_done(&targets[i]);
+	free(targets);
+	failure_done(&f);
+	return code;
 }

@@ -135,14 +135,14 @@ systemd_add_own_path(struct str *out)
 
 /* Runs `loginctl VERB UID [OPTION]`. Returns true if it succeeds and its output contains wanted. */
 static bool
-run_loginctl(const char *verb, const char *option, const char *wanted)
+run_loginctl(uid_t user, const char *verb, const char *option, const char *wanted)
 {
 	char uid[16];
 	const char *const argv[] = {"loginctl", verb, uid, option, NULL};
 	struct str said = {0};
 	bool ok;
 
-	(void)snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
+	(void)snprintf(uid, sizeof(uid), "%u", (unsigned)user);
 	ok = run_program(&said, argv) == 0 && strstr(str_text(&said), wanted);
 	str_free(&said);
 	return ok;
@@ -151,7 +151,13 @@ run_loginctl(const char *verb, const char *option, const char *wanted)
 static bool
 is_lingering(void)
 {
-	return geteuid() == 0 || run_loginctl("show-user", "--property=Linger", "yes");
+	return geteuid() == 0 || run_loginctl(geteuid(), "show-user", "--property=Linger", "yes");
+}
+
+bool
+systemd_linger_user(uid_t user)
+{
+	return run_loginctl(user, "enable-linger", "--no-ask-password", "");
 }
 
 int
@@ -159,7 +165,7 @@ systemd_linger(void)
 {
 	if (is_lingering())
 		return 0;
-	if (!run_loginctl("enable-linger", "--no-ask-password", ""))
+	if (!systemd_linger_user(geteuid()))
 		return -1;
 	for (int i = 0; i < MANAGER_TRIES && query_unit("is-active", "basic.target") != 0; i++)
 		(void)poll(NULL, 0, MANAGER_WAIT_MS);

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -27,6 +28,8 @@ void systemd_add_own_path(struct str *out);
 /* Turns on lingering, so that the user's manager runs from boot to shutdown. Returns 1 if it did,
  * 0 if there was nothing to do, or -1 if that takes an administrator. */
 int systemd_linger(void);
+/* Turns it on for any user, without waiting for the manager. Returns true on success. */
+bool systemd_linger_user(uid_t user);
 /* Appends the command with which an administrator turns on lingering. */
 void systemd_add_linger_command(struct str *out);
 

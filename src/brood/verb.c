@@ -77,6 +77,7 @@ static const char *const tail[] = {"tail", NULL};
 static const char *const show[] = {"show", NULL};
 static const char *const startup[] = {"startup", "save", NULL};
 static const char *const monit[] = {"monit", NULL};
+static const char *const pm2_docker[] = {"pm2-docker", NULL};
 static const char *const start_or[] = {"startOrReload", "startOrRestart", NULL};
 
 /* clang-format off */
@@ -344,6 +345,14 @@ static const struct verb verbs[] = {
         .run = cmd_import, .target = TARGET_IMPORT,
         .flags = WITH(OUTPUT) | WITH(FORCE) | WITH(ENV) | WITH(TIMEOUT), .args_min = 1,
         .args_max = ANY_NUMBER},
+    {.name = "pm2", .arguments = "COMMAND [ARG...]", .help = "run a PM2 command line",
+        .details =
+            "Takes PM2's commands and flags, as in `brood pm2 start app.js -i 2`. The options below "
+            "go before `pm2`. See brood-from-pm2(7) for the commands, and for a link named pm2.",
+        .run = cmd_pm2, .args_max = ANY_NUMBER, .is_foreign = true},
+    {.name = "pm2-runtime", .aliases = pm2_docker, .arguments = "[start] SCRIPT|FILE",
+        .help = "run a PM2 app in the foreground; see brood-from-pm2(7)",
+        .run = cmd_pm2, .args_max = ANY_NUMBER, .is_foreign = true, .hidden = true},
     {.name = "ping", .arguments = "", .help = "check that the master is responding",
         .run = cmd_ping, .need = NEED_MASTER,
         .flags = WITH(TIMEOUT)},

@@ -143,6 +143,7 @@ struct verb {
 	uint64_t flags; /* FLAG_BIT()s beyond FLAGS_COMMON */
 	unsigned args_min, args_max;
 	bool hidden;
+	bool is_foreign; /* it parses its own options, and a link with its name runs it */
 };
 
 /* Flags that each verb takes. */

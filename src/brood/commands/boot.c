@@ -609,6 +609,16 @@ enable_chosen(
 }
 
 int
+boot_set_up(const struct cli *cli, struct saved_list *l)
+{
+	struct boot_needs needs = {0};
+	int code = enable_chosen(cli, l, &needs, false);
+
+	words_free(&needs.mounts);
+	return code;
+}
+
+int
 cmd_enable(const struct cli *cli, struct target *t)
 {
 	const char *name = t->instance_name ? t->instance_name : t->name;

@@ -260,6 +260,14 @@ list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
 }
 
 int
+direct_start(const struct fileapps *fa)
+{
+	const struct cli *cli = fa->file.cli;
+
+	return cli->verb->file == FILE_RUNS ? run_in_foreground(cli, fa) : deploy_apps(cli, fa);
+}
+
+int
 direct_run(const struct cli *parsed, const char *file, json_t **ret_names)
 {
 	struct words variables = {0};
@@ -273,10 +281,8 @@ direct_run(const struct cli *parsed, const char *file, json_t **ret_names)
 	                        : check_command_line(&cli, file);
 	if (code == CLI_OK)
 		code = fileapps_load(&cli, file, &fa);
-	if (code == CLI_OK && cli.verb->file == FILE_RUNS)
-		code = run_in_foreground(&cli, &fa);
-	else if (code == CLI_OK && cli.verb->file == FILE_DEPLOYS)
-		code = deploy_apps(&cli, &fa);
+	if (code == CLI_OK && (cli.verb->file == FILE_RUNS || cli.verb->file == FILE_DEPLOYS))
+		code = direct_start(&fa);
 	else if (code == CLI_OK)
 		code = list_names(&cli, &fa, ret_names);
 	fileapps_done(&fa);

@@ -9,6 +9,7 @@
 
 struct cli;
 struct failure;
+struct fileapps;
 
 /* Returns such a file if the command line has one in place of an app, or NULL. */
 const char *direct_find_file(const struct cli *cli);
@@ -19,5 +20,7 @@ void direct_explain_no_file(const struct cli *cli);
 /* Does what enum verb_file says, and returns the exit code. If the command's own handler still has to run,
  * sets *ret_names to a new array like that of target_list_names(). */
 int direct_run(const struct cli *parsed, const char *file, json_t **ret_names);
+/* Runs or deploys the loaded apps, depending on their command. Returns the exit code. */
+int direct_start(const struct fileapps *fa);
 
 #endif

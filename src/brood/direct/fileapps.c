@@ -162,6 +162,12 @@ fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret)
 
 	*ret = (struct fileapps){.file = {.cli = cli, .file = file, .is_direct = true}};
 	in->format = program_foreign_kind(file) == FILE_IS_PM2 ? FORMAT_PM2 : FORMAT_SUPERVISORD;
+	if (cli->pm2) {
+		in->format = FORMAT_PM2;
+		in->is_piped = strcmp(file, "-") == 0;
+		in->root = json_incref(cli->pm2->app);
+		ret->roster = cli->pm2->roster;
+	}
 	code = importfile_read(in);
 	if (code == CLI_OK)
 		code = importfile_translate(in, cli->environment, &ret->draft);
@@ -169,7 +175,7 @@ fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret)
 		return code;
 	(void)snprintf(ret->digest, sizeof(ret->digest), "%016" PRIx64,
 	    fnv_add(FNV_BEGIN, str_text(&in->text), in->text.len));
-	if (cli->verb->file != FILE_RUNS)
+	if (cli->verb->file != FILE_RUNS && !ret->roster)
 		ret->roster = roster_load(cli);
 	code = name_apps(ret);
 	return code == CLI_OK ? select_apps(ret) : code;
@@ -242,6 +248,20 @@ print_added_warnings(
 
 /* --- configuration text --------------------------------------------------------------------- */
 
+static void
+add_pm2_memo(const struct fileapps *fa, const struct fileapp *apps, size_t len, json_t *memo)
+{
+	const struct fileapps_input *input = fa->file.cli->pm2;
+	json_t *scripts = json_object();
+
+	for (const struct fileapp *app = apps; app < apps + len; app++)
+		(void)json_object_set_new(
+		    scripts, app->name, json_string(draft_get_script(fa->draft.apps[app->index])));
+	(void)json_object_set_new(memo, "scripts", scripts);
+	(void)json_object_set_new(memo, "home", json_integer(roster_hash_home(getenv("PM2_HOME"))));
+	(void)json_object_set(memo, "flags", input ? input->app : NULL);
+}
+
 /* Appends the memo that roster.h describes, and [master]. */
 static void
 add_head(const struct fileapps *fa, const struct fileapp *apps, size_t len, const char *environment,
@@ -262,6 +282,8 @@ add_head(const struct fileapps *fa, const struct fileapp *apps, size_t len, cons
 			(void)json_object_set_new(
 			    json_object_get(memo, "groups"), app->name, json_string(group));
 	}
+	if (cli->pm2 || cli->verb->file != FILE_RUNS)
+		add_pm2_memo(fa, apps, len, memo);
 	line = json_dumps(memo, JSON_COMPACT | JSON_ENSURE_ASCII);
 	out->failed |= !line;
 	conf_text_add_memo(out, line ? line : "");

@@ -8,6 +8,12 @@
 #include "brood/import/importfile.h"
 #include "brood/start/naming.h"
 
+/* With this in cli->pm2, the file is always PM2's, and "-" is standard input. */
+struct fileapps_input {
+	json_t *app; /* takes the place of the file's content; may be NULL */
+	json_t *roster; /* fileapps_load() takes ownership */
+};
+
 struct fileapp {
 	size_t index; /* in the draft */
 	char name[NAMING_SIZE];

@@ -3,19 +3,37 @@
  */
 #include "brood/direct/roster.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "brood/cli.h"
+#include "brood/import/import.h"
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/jsonparse.h"
 #include "lib/proto/printable.h"
+#include "lib/util/fnv.h"
+#include "lib/util/mem.h"
 #include "lib/util/units.h"
 
-static json_t *
-parse_memo(const char *text)
+json_int_t
+roster_hash_home(const char *pm2_home)
+{
+	const char *home = getenv("HOME"), *cwd = getenv("PWD");
+	char *usual = import_path(home ? home : "/", ".pm2");
+	char *path = pm2_home && *pm2_home ? import_path(cwd ? cwd : "/", pm2_home) : NULL;
+	bool is_default = !path || (usual && strcmp(path, usual) == 0);
+	uint64_t hash = is_default ? 0 : fnv_add(FNV_BEGIN, path, strlen(path));
+
+	mem_free(path);
+	mem_free(usual);
+	return (json_int_t)(hash >> 1);
+}
+
+json_t *
+roster_parse_memo(const char *text)
 {
 	struct str line = {0};
 	json_t *memo;
@@ -34,7 +52,7 @@ roster_shares_master(const struct instance *in)
 	size_t apps;
 
 	served_get_text(in, &text);
-	memo = parse_memo(str_text(&text));
+	memo = roster_parse_memo(str_text(&text));
 	apps = json_object_size(json_object_get(memo, "spellings"));
 	json_decref(memo);
 	str_free(&text);
@@ -45,7 +63,7 @@ roster_shares_master(const struct instance *in)
 static void
 add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
 {
-	json_t *memo = parse_memo(text);
+	json_t *memo = roster_parse_memo(text);
 	const char *spelling = text_of(json_object_get(memo, "spellings"), app);
 
 	(void)json_object_set_new(roster, app,

@@ -6,6 +6,12 @@
  *	groups		app -> its supervisord group
  *	env		the last --env NAME
  *	digest		a hash of the file whose notes the user has seen
+ *
+ * The apps that `brood pm2` sees also have:
+ *
+ *	home		roster_hash_home() of their PM2_HOME
+ *	scripts		app -> the absolute path of its script
+ *	flags		the one-app file that `pm2 start SCRIPT` made
  */
 #ifndef BROOD_DIRECT_ROSTER_H
 #define BROOD_DIRECT_ROSTER_H
@@ -25,5 +31,9 @@ json_t *roster_load(const struct cli *cli);
 json_t *roster_match_spelling(const struct cli *cli, const char *word);
 /* Returns true if the master runs several apps of such a file, as under `brood run`. */
 bool roster_shares_master(const struct instance *in);
+/* Returns a new reference to the metadata in an instance's text, or NULL. */
+json_t *roster_parse_memo(const char *text);
+/* Identifies a value of PM2_HOME, which may be NULL. PM2's default is 0, however it is spelled. */
+json_int_t roster_hash_home(const char *pm2_home);
 
 #endif

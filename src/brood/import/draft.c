@@ -37,7 +37,7 @@ struct line {
 
 struct draft_app {
 	char name[NAME_BYTES_MAX + 1];
-	char *spelling;
+	char *spelling, *script;
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
@@ -71,6 +71,7 @@ free_app(struct draft_app *app)
 	if (!app)
 		return;
 	mem_free(app->spelling);
+	mem_free(app->script);
 	str_free(&app->remarks);
 	words_free(&app->command);
 	free_lines(app->lines, app->lines_len);
@@ -495,6 +496,18 @@ const char *
 draft_app_spelling(const struct draft_app *app)
 {
 	return app->spelling;
+}
+
+void
+draft_set_script(struct draft_app *app, char *path)
+{
+	app->script = path;
+}
+
+const char *
+draft_get_script(const struct draft_app *app)
+{
+	return app->script;
 }
 
 static bool

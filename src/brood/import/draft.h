@@ -65,6 +65,9 @@ struct draft_app *draft_add_app(struct draft *d, const struct about *at);
 const char *draft_app_name(const struct draft_app *app);
 /* Returns the name as the source file spells it. */
 const char *draft_app_spelling(const struct draft_app *app);
+/* The absolute path of a PM2 app's script; NULL for a shell line. Set it once; the app takes ownership. */
+void draft_set_script(struct draft_app *app, char *path);
+const char *draft_get_script(const struct draft_app *app);
 
 /* from: where the value comes from, in the foreign file's words; NULL for no comment. The value is
  * in the language of brood.conf. A key that is there already is replaced. */

@@ -236,6 +236,8 @@ importfile_read(struct importfile *j)
 {
 	int code = locate(j);
 
+	if (j->root) /* the caller has supplied the value */
+		return code;
 	if (code == CLI_OK && j->format != FORMAT_SYSTEMD)
 		code = read_text(j, &j->text);
 	return code == CLI_OK && j->format == FORMAT_PM2 ? evaluate_pm2(j) : code;

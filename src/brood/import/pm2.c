@@ -131,6 +131,18 @@ make_name(struct pm2 *p, const char *script)
 }
 
 static void
+record_script(struct pm2 *p, const char *script)
+{
+	char *path = import_path(p->directory, script);
+
+	if (path && import_kind(p->im, path) == PATH_NONE) {
+		mem_free(path);
+		path = import_find_in_path(p->im, script);
+	}
+	draft_set_script(p->at.app, path);
+}
+
+static void
 fill_app(struct pm2 *p, const char *script)
 {
 	const char *cwd = pm2_get_text(p, "cwd");
@@ -145,6 +157,8 @@ fill_app(struct pm2 *p, const char *script)
 	draft_text(&p->im->draft, &at,
 	    cwd ? pm2_from(p, "cwd", NULL, NULL) : "the directory of the file", "directory",
 	    p->directory);
+	if (p->im->is_direct)
+		record_script(p, script);
 	pm2_add_command(p, script);
 	pm2_read_mode(p);
 	pm2_add_workers(p);

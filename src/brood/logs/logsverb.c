@@ -63,15 +63,16 @@ print_line(void *arg, const char *instance, const struct logline *line)
 	if ((int)who.len > l->width)
 		l->width = (int)who.len;
 	colour_add(&text, line->text, strlen(line->text), t->color);
-	if (l->st.cli->timestamps || t->live) {
+	if (l->st.cli->timestamps || (t->live && !l->st.cli->raw)) {
 		char clock[32];
 
 		when_format(line->time, clock, sizeof(clock));
 		printf("%s%-8s%s ", term_on(t->color, TINT_DIM), *line->time ? clock : "",
 		    term_off(t->color));
 	}
-	printf("%s%-*s %c%s ", term_on_name(t->color, line->app, line->slot), l->width,
-	    str_text(&who), line->is_lost ? '!' : mark, term_off(t->color));
+	if (!l->st.cli->raw)
+		printf("%s%-*s %c%s ", term_on_name(t->color, line->app, line->slot), l->width,
+		    str_text(&who), line->is_lost ? '!' : mark, term_off(t->color));
 	printf("%s%s\n", str_text(&text), line->is_lost ? " lost" : "");
 	str_free(&who);
 	str_free(&text);

@@ -520,8 +520,8 @@ is_in_outage(const struct cli *cli, struct target *t)
 }
 
 /* While the machine boots, an address, a file system or a database may come late. */
-static int
-start_one(const struct cli *cli, struct target *t)
+int
+savedverb_boot(const struct cli *cli, struct target *t)
 {
 	const struct saved *s = &t->saved;
 	uint64_t deadline = cli_deadline_us(cli, START_ALL_MS);
@@ -588,7 +588,7 @@ savedverb_start_stopped(const struct cli *cli)
 int
 savedverb_start_all(const struct cli *cli, const struct target *t)
 {
-	return for_all(cli, t, is_enabled, start_one,
+	return for_all(cli, t, is_enabled, savedverb_boot,
 	    "nothing is enabled: `brood enable` makes your apps start at boot");
 }
 

@@ -45,5 +45,7 @@ int savedverb_start_stopped(const struct cli *cli);
 /* `brood start --all`, `brood shutdown --all`: all that are enabled; all that run. The exit codes. */
 int savedverb_start_all(const struct cli *cli, const struct target *t);
 int savedverb_shutdown_all(const struct cli *cli, const struct target *t);
+/* The fanout job of `brood start --all`. */
+int savedverb_boot(const struct cli *cli, struct target *t);
 
 #endif

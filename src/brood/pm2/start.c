@@ -1,0 +1,325 @@
+/*
+ * start: start, restart and reload. A script with flags becomes a one-app ecosystem file in memory, so only the
+ * importer decides what a flag means.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/commands.h"
+#include "brood/commands/apply.h"
+#include "brood/direct/direct.h"
+#include "brood/direct/fileapps.h"
+#include "brood/direct/roster.h"
+#include "brood/pm2/call.h"
+#include "brood/resolve.h"
+#include "brood/start/served.h"
+#include "lib/client/member.h"
+#include "lib/conf/conftext.h"
+#include "lib/proto/foreign.h"
+#include "lib/util/err.h"
+
+/* A loaded file. Its members point to each other, so it cannot be copied. */
+struct ecosystem {
+	struct cli cli;
+	struct fileapps_input input;
+	struct fileapps apps;
+	const char *only[2], *settings[3];
+};
+
+static const json_t *
+find_worker(const struct pm2_call *c, const char *app)
+{
+	for (size_t i = 0; i < json_array_size(c->workers); i++)
+		if (strcmp(text_of(json_array_get(c->workers, i), "name"), app) == 0)
+			return json_array_get(c->workers, i);
+	return NULL;
+}
+
+static bool
+is_foreground(const struct pm2_call *c)
+{
+	return c->is_runtime || pm2_has_option(c, "no-daemon");
+}
+
+/* app, if it is not NULL, takes the place of the file's content. Call fileapps_done() even if this fails. */
+static int
+load_ecosystem(const struct pm2_call *c, const char *file, json_t *app, struct ecosystem *e)
+{
+	bool exits = c->is_runtime && !pm2_has_option(c, "no-auto-exit");
+	const char *name;
+	json_t *entry;
+
+	*e = (struct ecosystem){.cli = c->cli,
+	    .input.app = app,
+	    .only = {text_of(c->args.options, "only")},
+	    .settings = {
+	        "log_lines=raw", exits ? "master.exit_when=all-exited" : "master.exit_when=never"}};
+	e->cli.pm2 = &e->input;
+	e->cli.verb = verb_find(is_foreground(c) ? "run" : "deploy");
+	if (!app) {
+		e->cli.environment = json_string_value(json_object_get(c->args.options, "env"));
+		e->cli.only = (struct string_list){e->only, *e->only[0] != '\0'};
+		e->cli.watch = json_is_true(json_object_get(c->args.settings, "watch"));
+	}
+	if (is_foreground(c))
+		e->cli.set = (struct string_list){e->settings, 2};
+	else
+		e->input.roster = roster_load(&e->cli);
+	/* A PM2 app without a master is not in the list, so a new one inherits nothing from it. */
+	json_object_foreach(e->input.roster, name, entry)
+	{
+		if (!find_worker(c, name) && pm2_owns_text(text_of(entry, "text"))) {
+			(void)json_object_del(entry, "text");
+			(void)json_object_del(entry, "memo");
+		}
+	}
+	return fileapps_load(&e->cli, file, &e->apps);
+}
+
+int
+pm2_select_file(const struct pm2_call *c, const char *file, json_t *out)
+{
+	struct ecosystem e;
+	int code = load_ecosystem(c, file, NULL, &e);
+	json_t *w;
+
+	for (size_t k = 0; code == CLI_OK && k < e.apps.len; k++)
+		for (size_t i = 0; (w = json_array_get(c->workers, i)); i++)
+			if (strcmp(text_of(pm2_shown(w), "name"), e.apps.items[k].spelling) == 0)
+				(void)json_array_append(out, w);
+	fileapps_done(&e.apps);
+	return code;
+}
+
+/* Starts or replaces the apps, unless one of their names is taken. */
+static int
+deploy_ecosystem(struct pm2_call *c, const struct ecosystem *e)
+{
+	struct words names = {0};
+	int code = CLI_OK;
+
+	for (const struct fileapp *app = e->apps.items; app < e->apps.items + e->apps.len; app++) {
+		words_add(&names, app->name);
+		if (json_object_get(app->known, "text") && !find_worker(c, app->name))
+			code = cli_fail(&c->cli, CLI_FAILED,
+			    "the name %s belongs to an app that is not "
+			    "in `pm2 list`; see `brood ls`, or choose another name",
+			    app->name);
+	}
+	if (code == CLI_OK) {
+		code = direct_start(&e->apps);
+		code |= pm2_refresh(c, &names);
+	}
+	words_free(&names);
+	return code;
+}
+
+static int
+deploy_file(struct pm2_call *c, const char *file, json_t *app)
+{
+	struct ecosystem e;
+	const char *key;
+	json_t *value;
+	int code;
+
+	json_object_foreach(app ? NULL : c->args.settings, key, value)
+	{
+		if (word_is(key, (const char *const[]){"uid", "gid", NULL}))
+			return cli_fail(&c->cli, CLI_USAGE,
+			    "--%s does not apply to a file; set it in %s", key, file);
+		else if (!word_is(key, (const char *const[]){"name", "time", "watch", NULL}))
+			cli_hint(&c->cli, "warning: ignoring %s on the command line; set it in %s",
+			    key, file);
+	}
+	code = load_ecosystem(c, file, app, &e);
+	if (code == CLI_OK)
+		code = deploy_ecosystem(c, &e);
+	fileapps_done(&e.apps);
+	return code;
+}
+
+/* Returns true if the flags differ from those that the app has. A log file always has timestamps. */
+static bool
+changes_settings(const struct pm2_call *c, const json_t *app)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(c->args.settings, key, value)
+	{
+		if (strcmp(key, "time") != 0 &&
+		    !json_equal(value, json_object_get(pm2_env_of(app), key)) &&
+		    !json_equal(value, json_object_get(json_object_get(app, "flags"), key)))
+			return true;
+	}
+	return false;
+}
+
+/* Adds the flags to those that the app was started with, and replaces its workers. */
+static int
+deploy_with_flags(struct pm2_call *c, const json_t *app)
+{
+	json_t *flags = json_copy(json_object_get(app, "flags")), *env = pm2_env_of(app);
+	json_t *name = json_object_get(c->args.settings, "name");
+	int code = CLI_USAGE;
+
+	(void)json_object_set(flags, "cwd", json_object_get(env, "pm_cwd"));
+	if (!json_object_get(c->args.settings, "instances")) { /* keeps the result of `scale` */
+		(void)json_object_set(flags, "instances", json_object_get(env, "instances"));
+		(void)json_object_set(flags, "exec_mode", json_object_get(env, "exec_mode"));
+	} else {
+		(void)json_object_del(flags, "exec_mode");
+	}
+	if (name && !json_equal(name, json_object_get(env, "name")))
+		cli_fail(&c->cli, code, "cannot rename %s; delete it and start it again",
+		    text_of(env, "name"));
+	else if (json_object_update(flags, c->args.settings) < 0)
+		cli_fail(&c->cli, code, "%s comes from a file; edit and reload that file",
+		    text_of(env, "name"));
+	else
+		code = deploy_file(c, text_of(flags, "script"), flags);
+	json_decref(flags);
+	return code;
+}
+
+/* Unlike `brood reload`, this removes no variable with --update-env. */
+static int
+reload_target(const struct cli *cli, struct target *t)
+{
+	struct str old = {0}, text = {0};
+	struct words shell = {0};
+	struct err e;
+	int code = CLI_OK;
+
+	if (t->app && strcmp(t->app, t->name) != 0) /* one worker */
+		return cmd_restart(cli, t);
+	if (cli->update_env) {
+		served_get_text(&t->instance, &old);
+		foreign_add_passable(&shell, environ);
+		if (conf_text_edit(str_text(&old),
+		        &(struct conf_edit){
+		            .keeps_inherited = true, .environ = (const char *const *)shell.items},
+		        &text, &e) < 0)
+			code = cli_fail(cli, CLI_FAILED, "%s", e.text);
+	}
+	if (code == CLI_OK)
+		code = deploy_to_master(cli, t, t->name, text.data);
+	words_free(&shell);
+	str_free(&old);
+	str_free(&text);
+	return code;
+}
+
+static int
+replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
+{
+	json_t *workers = json_array(), *unchanged = json_array(), *apps, *app;
+	struct verb verb = *verb_find("restart");
+	int code = CLI_OK;
+
+	for (; *words; words++)
+		code |= pm2_is_file(*words)
+		            ? deploy_file(c, *words, NULL)
+		            : pm2_select(c, (const char *const[]){*words, NULL}, workers);
+	apps = pm2_group(workers);
+	for (size_t i = 0; (app = json_array_get(apps, i)); i++)
+		if (changes_settings(c, app))
+			code |= deploy_with_flags(c, app);
+		else
+			(void)json_array_append(unchanged, app);
+	if (reloads)
+		verb.run = reload_target;
+	code |= pm2_run_verb(c, &verb, unchanged);
+	json_decref(unchanged);
+	json_decref(apps);
+	json_decref(workers);
+	return code;
+}
+
+int
+pm2_restart(struct pm2_call *c)
+{
+	return replace_workers(c, c->operands, false);
+}
+
+int
+pm2_reload(struct pm2_call *c)
+{
+	return replace_workers(c, c->operands, true);
+}
+
+/* Handles `start SCRIPT` if the list already has the name. */
+static int
+start_listed(struct pm2_call *c, const struct ecosystem *e, const json_t *worker)
+{
+	const char *name = e->apps.items->spelling,
+	           *script = draft_get_script(e->apps.draft.apps[0]);
+	const json_t *env = pm2_env_of(worker);
+
+	if (strcmp(name, text_of(env, "name")) != 0 ||
+	    (script ? strcmp(script, text_of(env, "pm_exec_path"))
+	            : strcmp(e->apps.file.file,
+	                  text_of(json_object_get(worker, "flags"), "script"))) != 0)
+		return cli_fail(&c->cli, CLI_FAILED,
+		    "the name %s belongs to another script; "
+		    "delete that app, or choose another --name",
+		    name);
+	if (word_is(text_of(env, "status"), (const char *const[]){"online", "launching", NULL}))
+		return cli_fail(
+		    &c->cli, CLI_FAILED, "%s is already launched; use `pm2 restart`", name);
+	return replace_workers(c, (const char *const[]){name, NULL}, false);
+}
+
+static int
+start_script(struct pm2_call *c, const char *script)
+{
+	json_t *app = json_copy(c->args.settings);
+	const json_t *listed;
+	struct ecosystem e;
+	int code;
+
+	if (!app)
+		return cli_fail(&c->cli, CLI_SYSTEM, "out of memory");
+	(void)json_object_set_new(app, "script", json_string(script));
+	code = load_ecosystem(c, script, app, &e);
+	if (code == CLI_OK) {
+		listed = find_worker(c, e.apps.items->name);
+		code = listed ? start_listed(c, &e, listed) : deploy_ecosystem(c, &e);
+	}
+	fileapps_done(&e.apps);
+	json_decref(app);
+	return code;
+}
+
+/* Returns true for the name or id of an app, which `start` restarts. */
+static bool
+names_app(const struct pm2_call *c, const char *word)
+{
+	json_t *found = pm2_match(c, word);
+	bool is_listed = json_array_size(found) > 0 && !json_object_get(c->args.settings, "name");
+
+	json_decref(found);
+	return strcmp(word, "all") == 0 || !word[strspn(word, "0123456789")] ||
+	       (is_listed && !(strpbrk(word, "./") && access(word, F_OK) == 0));
+}
+
+int
+pm2_start(struct pm2_call *c)
+{
+	int code = CLI_OK;
+
+	if (pm2_has_option(c, "force"))
+		return cli_fail(
+		    &c->cli, CLI_USAGE, "start -f is not supported; give each copy its own --name");
+	if (!*c->operands)
+		return deploy_file(c, "ecosystem.config.js", NULL);
+	if (is_foreground(c) && c->operands[1])
+		return cli_fail(
+		    &c->cli, CLI_USAGE, "put \"--\" before the arguments of %s", *c->operands);
+	for (const char *const *word = c->operands; *word; word++)
+		code |= pm2_is_file(*word) || names_app(c, *word)
+		            ? replace_workers(c, (const char *const[]){*word, NULL}, false)
+		            : start_script(c, *word);
+	return code;
+}

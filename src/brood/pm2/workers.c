@@ -1,0 +1,167 @@
+/*
+ * workers: finds the PM2 apps among the running ones, and describes their workers in PM2's terms.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood/direct/roster.h"
+#include "brood/logs/logplace.h"
+#include "brood/pm2/call.h"
+#include "brood/start/conffile.h"
+#include "lib/client/member.h"
+#include "lib/client/usage.h"
+#include "lib/proto/printable.h"
+#include "lib/util/clock.h"
+#include "lib/util/mem.h"
+
+#define QUERY_MS 10000
+
+/* Returns a reference to the configuration if the instance is a PM2 one, or NULL. */
+static struct conf *
+load_if_owned(const char *text, const json_t *memo, bool is_background)
+{
+	const struct conf_source source = {.path = "command line", .text = text};
+	struct conf *conf = memo ? conffile_load_source(source, NULL) : NULL;
+	const struct conf_app *app = conf && conf->apps_len > 0 ? conf->apps[0] : NULL;
+	const char *inherited = NULL;
+
+	/* brood 0.4.0 did not record the home. */
+	for (size_t i = 0; app && i < app->env_len; i++)
+		if (strcmp(app->env[i].name, "PM2_HOME") == 0)
+			inherited = app->env[i].value;
+	if (json_object_get(memo, "home")
+	        ? number_of(memo, "home") == roster_hash_home(getenv("PM2_HOME"))
+	        : app && is_background &&
+	              roster_hash_home(inherited) == roster_hash_home(getenv("PM2_HOME")))
+		return conf;
+	conf_unref(conf);
+	return NULL;
+}
+
+bool
+pm2_owns_text(const char *text)
+{
+	json_t *memo = roster_parse_memo(text);
+	struct conf *conf = load_if_owned(text, memo, true);
+	bool is_owned = conf != NULL;
+
+	conf_unref(conf);
+	json_decref(memo);
+	return is_owned;
+}
+
+static const char *
+status_of(const json_t *app, const json_t *slot)
+{
+	const char *state = text_of(slot, "state");
+
+	if (word_is(state, (const char *const[]){"serving", "sleeping", NULL}))
+		return "online";
+	if (word_is(state, (const char *const[]){"failed", "backoff", NULL}))
+		return "errored";
+	if (strcmp(state, "starting") == 0 || strcmp(text_of(app, "state"), "starting") == 0)
+		return "launching";
+	return "stopped";
+}
+
+static json_t *
+log_path_of(const struct instance *in, const struct conf_app *conf, bool is_stderr)
+{
+	struct conf_log log = conf_app_log(conf, is_stderr);
+	char *own = log.kind == LOG_TO_INHERIT ? logplace_own_file(in->name) : NULL;
+	json_t *path = json_shown(log.kind == LOG_TO_FILE ? log.path : own ? own : "/dev/null");
+
+	mem_free(own);
+	return path;
+}
+
+/* Returns a new entry for `pm2 jlist`. As in the worker's own restart_time, reloads count as restarts. */
+static json_t *
+describe_slot(const struct instance *in, const struct conf_app *conf, const json_t *memo,
+    const json_t *app, const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+	const char *name = text_of(json_object_get(memo, "spellings"), conf->name);
+	const char *script = text_of(json_object_get(memo, "scripts"), conf->name);
+	const char *program = conf->argv ? conf->argv[0] : "", *status = status_of(app, slot);
+	bool is_interpreted = *script && strcmp(path_base(script), path_base(program)) != 0;
+	bool is_cluster = conf->take == TAKE_NODE && conf->handover != HANDOVER_AFTER;
+	json_int_t uptime_ms = number_of(worker, "uptime_ms"),
+	           generation = number_of(app, "generation");
+
+	return json_pack("{s:I, s:s, s:{s:I, s:I}, s:{ss ss ss ss so so so so so sI sI sI sb sb}}",
+	    "pid", number_of(worker, "pid"), "name", name, "monit", "memory",
+	    number_of(worker, "rss_bytes"), "cpu",
+	    uptime_ms > 0 ? 100 * number_of(worker, "cpu_ms") / uptime_ms : 0, "pm2_env", "name",
+	    name, "namespace", "default", "status", status, "exec_mode",
+	    is_cluster ? "cluster_mode" : "fork_mode", "exec_interpreter",
+	    json_shown(is_interpreted ? program : "none"), "pm_exec_path",
+	    json_shown(*script ? script : program), "pm_cwd",
+	    json_shown(conf->directory ? conf->directory : "/"), "pm_out_log_path",
+	    log_path_of(in, conf, false), "pm_err_log_path", log_path_of(in, conf, true),
+	    "pm_uptime", (json_int_t)clock_wall_ms() - uptime_ms, "restart_time",
+	    number_of(slot, "restarts") + (generation > 0 ? generation - 1 : 0), "instances",
+	    number_of(app, "workers"), "autorestart", conf->restart != RESTART_NEVER, "watch",
+	    conf->watch && strcmp(status, "stopped") != 0);
+}
+
+/* Returns 0, or -1 if memory runs out. */
+static int
+add_instance(struct pm2_call *c, const struct instance *in, const json_t *source)
+{
+	bool is_background = json_is_true(json_object_get(source, "background"));
+	json_t *memo = roster_parse_memo(text_of(source, "text")), *app;
+	struct conf *conf = load_if_owned(text_of(source, "text"), memo, is_background);
+	size_t i;
+	int r = 0;
+
+	if (conf)
+		usage_add(in, 1);
+	json_array_foreach(json_object_get(in->status, "apps"), i, app)
+	{
+		const struct conf_app *a = conf ? conf_find_app(conf, text_of(app, "name")) : NULL;
+		int workers = number_of(app, "workers") > 0 ? (int)number_of(app, "workers") : 1;
+
+		for (int k = 0; a && k < workers; k++)
+			r |= json_array_append_new(c->workers,
+			    json_pack("{ss ss si si sb ss* sb sO* so}", "name", a->name, "instance",
+			        in->name, "slot", k, "workers", workers, "background",
+			        is_background, "user", a->user, "scheduled",
+			        *text_of(app, "next_run") != '\0', "flags",
+			        json_object_get(memo, "flags"), "shown",
+			        describe_slot(in, a, memo, app,
+			            json_array_get(json_object_get(app, "slots"), (size_t)k))));
+	}
+	conf_unref(conf);
+	json_decref(memo);
+	return r;
+}
+
+int
+pm2_scan_workers(struct pm2_call *c, json_t *silent)
+{
+	struct failure f = {0};
+	struct instance_list l;
+	int r = 0;
+
+	json_decref(c->workers);
+	c->workers = json_array();
+	if (instance_list_scan(cli_scope(&c->cli), NULL, true, &l, &f) < 0)
+		return cli_fail_done(&c->cli, &f);
+	for (size_t i = 0; i < l.len; i++) {
+		const struct instance *in = &l.items[i];
+		json_t *source = NULL;
+
+		if (in->state == INSTANCE_RUNNING)
+			source = client_call(in->client, "source", json_object(),
+			    cli_deadline_us(&c->cli, QUERY_MS), &f);
+		if (source)
+			r |= add_instance(c, in, source);
+		else if (in->state != INSTANCE_STALE)
+			r |= json_object_set_new(silent, in->name, json_true());
+		json_decref(source);
+	}
+	instance_list_done(&l);
+	failure_done(&f);
+	return r < 0 ? cli_fail(&c->cli, CLI_SYSTEM, "out of memory") : CLI_OK;
+}

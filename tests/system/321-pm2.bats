@@ -1,0 +1,200 @@
+# brood pm2 and its links take PM2's command line.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	unset NODE_OPTIONS PM2_HOME PM2_SILENT
+	mkdir "$T/shop" "$T/links"
+	cd "$T/shop" || return
+	for name in pm2 pm2-runtime pm2-docker; do
+		ln -s "$(command -v brood)" "$T/links/$name"
+	done
+	mock systemctl 'exit 127' # as if it were not installed
+	mock loginctl 'echo yes'
+	PATH=$T/links:$PATH
+	echo 'echo "hello $*"; exec sleep 1000' > idle.sh
+}
+
+teardown() {
+	brood shutdown --all
+	common_teardown
+}
+
+# mock PROGRAM SCRIPT
+mock() {
+	printf '#!/bin/sh\n%s\n' "$2" > "$T/links/$1"
+	chmod +x "$T/links/$1"
+}
+
+# apps FIELDS...: writes apps.json, with an idle app for each argument
+apps() {
+	printf '{script: "idle.sh", min_uptime: 50, %s},\n' "$@" | sed '1s/^/{apps: [/; $s/$/]}/' > apps.json
+}
+
+# lists FILTER WORDS: the filter, applied to each entry of jlist, yields these words
+lists() {
+	local list
+
+	list=$(pm2 jlist) || return
+	diff <(jq -r ".[] | $1" <<< "$list" | xargs) - <<< "$2"
+}
+
+has_variable() {
+	await_exec "$(brood pid "$1.0")" && brood env "$1.0" | grep -x "$2"
+}
+
+has_logged() {
+	pm2 logs "$1" --raw --nostream | grep -xF "$2"
+}
+
+enabled() {
+	brood ls --json | jq -r '.apps[] | select(.boot) | .name' | xargs
+}
+
+@test "a script runs once, keeps its flags, and is found by name, id and path" {
+	run -0 pm2 -s start idle.sh --name 'My Shop' --env production -o out.log -- -i '$HOME'
+	[ -z "$output" ]
+	retry has_logged 0 'hello -i $HOME'
+	lists '.name, .pid, (.pm2_env | .status, .exec_mode, .exec_interpreter, .pm_exec_path)' \
+		"My Shop $(brood pid My-Shop) online fork_mode bash $PWD/idle.sh"
+	run -1 pm2 start idle.sh -n 'My Shop'
+	[[ $output == *"already launched"* ]]
+	pm2 stop idle.sh
+	[ "$(pm2 pid 'My Shop')" = 0 ]
+	[ "$(pm2 show 0 | awk '$2 == "status" { print $4 }')" = stopped ]
+	run -1 pm2 start sleep -n 'My Shop' -- 1000
+	[[ $output == *"another script"* ]]
+	pm2 start idle.sh -n 'My Shop'
+	cd /
+	pm2 restart 'My Shop' -- again
+	retry grep 'hello again' "$T/shop/out.log"
+	run -1 pm2 restart 0 --name other
+	pm2 flush
+	[ ! -s "$T/shop/out.log" ]
+}
+
+@test "an unsupported command or flag fails and changes nothing" {
+	apps 'name: "web"'
+	pm2 start - < apps.json
+	pid=$(pm2 pid web)
+	for line in '' serve 'deploy apps.json live' 'install pm2-logrotate-ext' 'start idle.sh -f' stop \
+		'start idle.sh --namespace x' 'start idle.sh --name' 'start missing.js' 'restart web --bogus' \
+		'restart web -i 2' 'reload apps.json --uid nobody' 'kill web' 'describe absent' 'delete 7'; do
+		# shellcheck disable=SC2086 # several words
+		run -1 brood pm2 $line
+	done
+	pm2 install pm2-logrotate
+	pm2 set pm2-logrotate:retain 3
+	pm2 update
+	lists .pid "$pid"
+	[[ $(pm2 -v) =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]]
+}
+
+@test "ids follow the file, and are not reused until the list is empty" {
+	apps 'name: "web", instances: 2' 'name: "api"'
+	pm2 start apps.json
+	[ "$(pm2 ls | awk '/online/ { print $2, $4 }' | xargs)" = '0 web 1 web 2 api' ]
+	run -1 pm2 stop 2 0
+	[[ $output == *"one worker of web"* ]]
+	pm_id=0 BROOD_APP=api run -1 pm2 restart 0
+	mapfile -t pids < <(pm2 pid)
+	pm2 reload 1
+	lists ".pid == ${pids[0]} or .pid == ${pids[1]} or .pid == ${pids[2]}" 'true false true'
+	pm2 delete 2
+	pm2 scale web +1
+	[ "$(pm2 id web)" = '[ 0, 1, 3 ]' ]
+	pm2 delete apps.json
+	pm2 start apps.json --only api
+	lists .pm_id 0
+}
+
+@test "the state file survives concurrent commands, and is rebuilt if it is damaged" {
+	apps 'name: "a"' 'name: "b"' 'name: "c"' 'name: "d"'
+	printf '%s\n' a b c d | xargs -P 4 -n 1 pm2 start apps.json --only
+	lists .pm_id '0 1 2 3'
+	state=$(echo "$BROOD_STATE_DIR"/saved/pm2*.json)
+	for damage in '' '{"version": 1, "ids' '{"version": 1, "ids": [], "saved": {}, "next": 4}'; do
+		echo "$damage" > "$state"
+		run -1 pm2 delete 0
+		[[ $output == *damaged*"may have changed"* ]]
+		lists '.pm_id, .name' '0 a 1 b 2 c 3 d'
+	done
+	echo '{"version": 2}' > "$state"
+	run -1 pm2 list
+	[ "$(cat "$state")" = '{"version": 2}' ]
+}
+
+@test "only the PM2 apps of this PM2_HOME are visible, and PM2's files are left alone" {
+	brood start -a own -l none --set ready=uptime:50ms --set compat=pm2 -- sleep 1000
+	apps 'name: "web"' 'name: "far"' 'name: "own"'
+	brood start apps.json --only web
+	PM2_HOME=$T/far pm2 start apps.json --only far
+	others=$(brood pid own && brood pid far)
+	PM2_HOME=$HOME/.pm2/ lists .name web
+	run -1 pm2 start apps.json
+	[[ $output == *"name far belongs"*"name own belongs"* ]]
+	run -1 pm2 stop own
+	pm2 restart all
+	pm2 save
+	[ "$(enabled)" = web ]
+	pm2 kill
+	[ "$(brood pid own && brood pid far)" = "$others" ]
+	[ ! -e "$T/far" ]
+}
+
+@test "--update-env adds variables, and a start after kill inherits none" {
+	apps 'name: "web", env_live: {STAGE: "live"}'
+	OLD=Secret-1 pm2 start apps.json --env live
+	pm2 stop web
+	NEW=2 pm2 reload web --update-env
+	has_variable web OLD=Secret-1
+	has_variable web NEW=2
+	run -0 pm2 jlist
+	[[ $output != *Secret-1* ]]
+	pm2 save
+	pm2 kill
+	pm2 start apps.json
+	has_variable web name=web
+	run -1 has_variable web 'OLD=.*\|STAGE=.*'
+}
+
+@test "save decides what comes back, and a re-created app stays saved" {
+	apps 'name: "web"' 'name: "paused"' 'name: "gone"'
+	pm2 start apps.json
+	pm2 save
+	pm2 stop paused
+	pm2 save
+	[ "$(enabled)" = 'gone web' ]
+	pm2 delete web gone
+	pm2 start apps.json --only web
+	pm2 kill
+	[ "$(brood ls --json | jq -r '.apps[].name')" = web ]
+	pm2 save
+	pm2 resurrect
+	lists '.name, .pm2_env.status' 'web online'
+	pm2 kill
+	pm2 save --force
+	pm2 start apps.json
+	[ -z "$(enabled)" ]
+}
+
+@test "startup installs the unit, and prints nothing for a shell to run" {
+	mock systemctl "echo $T/systemd/system $T/systemd/user"
+	pm2 startup systemd --hp "$HOME" > printed
+	[ ! -s printed ]
+	grep 'start --all' "$T"/systemd/*/brood.service
+	run -1 pm2 startup -u no-such-user
+}
+
+@test "pm2-runtime prints bare lines, and exits with its last app unless told otherwise" {
+	echo 'echo finished' > job.sh
+	pm2-runtime job.sh --no-autorestart > printed
+	grep -x finished printed
+	pm2-docker start job.sh --no-autorestart --no-auto-exit > printed 2>&1 3>&- &
+	retry grep -x finished printed
+	retry lists .pm2_env.status stopped
+	pm2 kill
+	wait $!
+}
