@@ -431,6 +431,12 @@ complete -c brood -n '__fish_seen_subcommand_from import' -l output -s o -r -F -
 complete -c brood -n '__fish_seen_subcommand_from import' -l force -d 'overwrite an existing file, or skip the boot check'
 complete -c brood -n '__fish_seen_subcommand_from import' -l env -x -d 'ecosystem file: use its env_NAME section'
 complete -c brood -n '__fish_seen_subcommand_from import' -a 'pm2 Procfile supervisord systemd crontab' -F
+complete -c brood -n __fish_use_subcommand -a pm2 -d 'run a PM2 command line'
+complete -c brood -n '__fish_seen_subcommand_from pm2' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
+complete -c brood -n '__fish_seen_subcommand_from pm2' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
+complete -c brood -n '__fish_seen_subcommand_from pm2' -l json -d 'print JSON'
+complete -c brood -n '__fish_seen_subcommand_from pm2' -l color -x -a 'auto always never' -d 'auto, always or never'
+complete -c brood -n '__fish_seen_subcommand_from pm2' -l help -s h -d 'print help and exit'
 complete -c brood -n __fish_use_subcommand -a ping -d 'check that the master is responding'
 complete -c brood -n '__fish_seen_subcommand_from ping' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
 complete -c brood -n '__fish_seen_subcommand_from ping' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
@@ -476,4 +482,4 @@ complete -c brood -n '__fish_seen_subcommand_from help' -l color -x -a 'auto alw
 complete -c brood -n '__fish_seen_subcommand_from help' -l help -s h -d 'print help and exit'
 complete -c brood -n '__fish_seen_subcommand_from help' -l names -d 'list commands and options for scripts'
 complete -c brood -n '__fish_seen_subcommand_from help' -l all -d 'list every command'
-complete -c brood -n '__fish_seen_subcommand_from help' -a 'run start ls list status ps top monit deploy startOrReload startOrRestart apply reload rollback history restart run-now stop shutdown delete enable startup save disable scale drain resume probe kill signal logs tail events why stack describe show metrics send pid env exec attach check config doctor import ping version upgrade flush reopen help'
+complete -c brood -n '__fish_seen_subcommand_from help' -a 'run start ls list status ps top monit deploy startOrReload startOrRestart apply reload rollback history restart run-now stop shutdown delete enable startup save disable scale drain resume probe kill signal logs tail events why stack describe show metrics send pid env exec attach check config doctor import pm2 ping version upgrade flush reopen help'

@@ -93,6 +93,11 @@ tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c $(fuzz_driver)
 tests_fuzz_fuzz_node_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_node_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_pm2args
+tests_fuzz_fuzz_pm2args_SOURCES = tests/fuzz/fuzz_pm2args.c $(fuzz_driver)
+tests_fuzz_fuzz_pm2args_LDADD = $(CLI_LIBS)
+tests_fuzz_fuzz_pm2args_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_import
 tests_fuzz_fuzz_import_SOURCES = tests/fuzz/fuzz_import.c $(fuzz_driver)
 tests_fuzz_fuzz_import_LDADD = $(IMPORT_LIBS) $(CONF_LIBS) $(JANSSON_LIBS)

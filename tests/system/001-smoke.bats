@@ -45,6 +45,7 @@ END
 	printf '%s\n' '[app:hello]' "listen = unix:$T/hello" \
 		'[app:binds]' 'command = sleep 600' "listen = 127.0.0.1:$PORT" 'take = bind' > "$T/moved.conf"
 	"$(find "$T/root" -name broodd)" -t -c "$T/moved.conf"
+	[ "$("$(find "$T/root" -name pm2 -type l)" jlist)" = '[]' ]
 	env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -s uninstall DESTDIR="$T/root" > "$T/uninstalled"
 	run find "$T/root" ! -type d -o -name brood -empty
 	[ "$output" = "" ]

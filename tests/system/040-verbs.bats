@@ -482,6 +482,7 @@ END
 	[[ $output == "brood 0."* ]]
 	for verb in $(brood help --names | awk -F '\t' '$1 == "verb" { print $2 }'); do
 		run -0 brood help "$verb"
+		[ "$verb" != pm2 ] || continue # it exits with 1, as PM2 does
 		run -64 brood "$verb" --no-such-option
 	done
 }

@@ -11,6 +11,7 @@ short_system_tests = \
 	tests/system/030-messages.bats \
 	tests/system/210-intercept.bats \
 	tests/system/320-direct-files.bats \
+	tests/system/321-pm2.bats \
 	tests/system/001-smoke.bats \
 	tests/system/065-control.bats \
 	tests/system/220-httpd.bats \
