@@ -122,6 +122,7 @@ plan_hello(struct call *call)
 	json_put_text(o, "build", build_commit);
 	json_put(o, "saves", json_true());
 	json_put(o, "deploys", json_true());
+	json_put(o, "node_keys", json_true());
 	json_put(o, "apps", app_names_json(call->ctx->core));
 	if (call->role == CTL_ROLE_ADMIN && json_is_true(call_param(call, "large_requests"))) {
 		call->plan->request_max = LARGE_REQUEST_MAX;

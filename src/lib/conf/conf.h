@@ -210,6 +210,8 @@ struct conf_app {
 	enum conf_compat compat;
 	enum conf_relay relay;		/* application messages of one worker go to the others */
 	bool node_preload;		/* take = node: a script of ours sees to the end of keep-alive */
+	bool node_primary; /* the program expects to be the primary of Node's cluster */
+	bool node_log_rejections; /* an unhandled rejection is fatal only during startup */
 	unsigned spares;		/* take = node: workers that wait to take over */
 	enum conf_ready ready;
 	int ready_fd;			/* READY_FD */
@@ -223,6 +225,8 @@ struct conf_app {
 	int stop_signal;
 	char **stop_command; /* runs before stop_signal; NULL = none */
 	bool stop_group;		/* stop_signal goes to the worker's process group */
+	int shutdown_priority; /* a shutdown stops higher numbers first */
+	bool shutdown_wait; /* lower numbers wait for this app beyond CORE_SHUTDOWN_ORDER_MS */
 	uint64_t drain_delay_ms, stop_timeout_ms;
 	int abort_signal;
 	uint64_t abort_timeout_ms;
@@ -234,6 +238,7 @@ struct conf_app {
 	unsigned crash_burst;
 	uint64_t crash_refill_ms;
 	uint64_t min_uptime_ms;		/* a death sooner after ready counts as a failed start */
+	uint64_t clean_exit_after_ms; /* a later exit 0 is not a failed start; 0 = off */
 	uint64_t proof_ms; /* how long a new release has to stay up: min_uptime, or its fallback */
 	unsigned crash_limit;		/* deaths, before or after ready (0 = no limit) ... */
 	uint64_t crash_window_ms;	/* ... within this time */

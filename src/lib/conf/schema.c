@@ -273,6 +273,12 @@ const struct key schema[] = {
     {IN_APP(node_preload), .name = "node_preload", .type = &type_bool, .def = "yes",
 	.help = "With take = node: preload a small script that closes keep-alive connections "
 		"gracefully when a worker drains."},
+    {IN_APP(node_primary), .name = "node_primary", .type = &type_bool, .def = "no",
+	.help = "Run Node.js as the cluster primary, as it would run on its own, but with the "
+		"preload script. With take = node, only warn if the program uses the cluster module."},
+    {IN_APP(node_log_rejections), .name = "node_log_rejections", .type = &type_bool, .def = "no",
+	.help = "Log an unhandled promise rejection instead of exiting, once the Node.js worker has "
+		"had a client or has run for a minute."},
     {IN_APP(spares), .name = "spares", .type = &type_count, .max = CONF_WORKERS_MAX, .def = "0",
 	.help = "With take = node: number of standby workers to keep booted, ready to replace "
 		"one that crashes."},
@@ -313,6 +319,13 @@ const struct key schema[] = {
 	.def = "30s",
 	.help = "How long a worker may take to stop. stop_signal is sent within the first half "
 		"of this time."},
+    {IN_APP(shutdown_priority), .name = "shutdown_priority", .type = &type_integer,
+	.min = INT32_MAX, .max = INT32_MAX, .def = "0",
+	.help = "When the master shuts down, apps with higher numbers stop first. The others wait "
+		"for up to 5 seconds in total."},
+    {IN_APP(shutdown_wait), .name = "shutdown_wait", .type = &type_bool, .def = "no",
+	.help = "Make apps with a lower shutdown_priority wait until this one has stopped, even "
+		"beyond those 5 seconds."},
     {IN_APP(abort_signal), .name = "abort_signal", .type = &type_signal, .def = "ABRT",
 	.help = "Signal for a worker that is still running after stop_timeout. ABRT produces a "
 		"core dump."},
@@ -344,6 +357,10 @@ const struct key schema[] = {
 	.help = "A reload waits this long (1s if 0) to see whether the new release stays up. At "
 		"other times, a worker that dies this soon after it was ready gets the backoff "
 		"of a failed start, unless the app was serving clients."},
+    {IN_APP(clean_exit_after_ms), .name = "clean_exit_after", .type = &type_duration, .max = DAY,
+	.def = "0s",
+	.help = "A worker that exits with code 0 after this long has not failed to start, even if "
+		"it was never ready, except in a reload. 0 disables this."},
     {IN_APP(crash_limit), .name = "crash_limit", .type = &type_rate, .def = "none",
 	.help = "Give up on a slot after this many crashes within this period, during startup or "
 		"later (such as 5/10m), or none."},
