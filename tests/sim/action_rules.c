@@ -320,10 +320,13 @@ judge_order(struct sim *s, const struct action *a, int app)
 	for (const struct app *b = s->core->apps; me && b && (starts || stops); b = b->next) {
 		const struct app *first = starts ? b : me, *second = starts ? me : b;
 		char **names = second->generation ? second->generation->conf->after : NULL;
+		bool outranks =
+		    stops && b->generation && b->generation->conf->shutdown_wait &&
+		    b->generation->conf->shutdown_priority > me->generation->conf->shutdown_priority;
 
 		while (names && *names && strcmp(*names, first->name) != 0)
 			names++;
-		if (!names || !*names || b == me)
+		if (((!names || !*names) && !outranks) || b == me)
 			continue;
 		/* A start by hand does not wait for an app that a deploy has yet to start. */
 		if (starts && is_coming_up(b) && !s->planned_before[app_index(s, b->name)] &&

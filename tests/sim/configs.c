@@ -182,6 +182,11 @@ random_order(struct sim *s, struct launch *l, int app)
 		l->conf.after = after[app][rnd(s, 3)];
 	if (chance(s, 15))
 		l->conf.release = migrate;
+	if (s->has_supervisord_keys) {
+		l->conf.shutdown_priority = app;
+		l->conf.shutdown_wait = chance(s, 50);
+		l->conf.clean_exit_after_ms = rnd(s, 200);
+	}
 }
 
 static struct launch *

@@ -203,7 +203,8 @@ count_ordered(const struct sim *s)
 	unsigned n = 0;
 
 	for (const struct app *a = s->core->apps; a; a = a->next)
-		n += a->generation && a->generation->conf->after;
+		n += a->generation &&
+		     (a->generation->conf->after || a->generation->conf->shutdown_priority > 0);
 	return n;
 }
 

@@ -148,6 +148,12 @@ note_death(struct sim *s, const struct event *ev)
 		    w->slot->current != w || w->slot->next || /* which takes its place at once */
 		    w->app->rollout.state != ROLLOUT_NONE || !(watch = watch_of(s, w)))
 			return;
+		if (w->ready_us == 0 && ev->exited.end.code == 0 &&
+		    p->launch->conf.clean_exit_after_ms > 0 &&
+		    s->now >= w->spawned_us + p->launch->conf.clean_exit_after_ms * MS) {
+			watch->deaths_len = 0;
+			return;
+		}
 		if (!w->slot->spare)
 			note_crash(s, w);
 		if (w->ready_us != 0 && !dies_early(s, w, ev))

@@ -78,6 +78,7 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->singles = seed % 13 == 5;
 	s->is_saved = seed % 5 == 2;
 	s->has_default_limit = seed % 29 >= 24;
+	s->has_supervisord_keys = seed % 71 == 70;
 	s->rolls_back = seed % 19 < 6;
 	s->proves = seed % 7 < 3;
 	s->answers = seed % 17 == 12;

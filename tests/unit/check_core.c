@@ -158,6 +158,20 @@ START_TEST(worker_that_lives_after_its_time_may_count_as_ready)
 }
 END_TEST
 
+START_TEST(only_a_late_clean_exit_ends_a_start_without_readiness)
+{
+	conf.ready = READY_NOTIFY;
+	conf.clean_exit_after_ms = 1000;
+	configure_as((struct core_target){.workers = 1}, 0, 1);
+	spawned(1);
+	later(_i == 1 ? 999 * MS : SEC);
+	exited(1, _i == 2, 0);
+	ck_assert_uint_eq(count(ACTION_SPAWN), _i == 0);
+	ck_assert_uint_eq(count(ACTION_REPLY), _i == 0);
+	ck_assert_int_eq(slot_is_failing(core->apps->slots[0]), _i != 0);
+}
+END_TEST
+
 START_TEST(report_that_does_not_count_is_logged_with_the_reason)
 {
 	conf.ready = READY_EXEC;
@@ -1109,6 +1123,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, p11_daemon_is_permanent_also_when_its_child_said_ready);
 	tcase_add_test(t, p6_never_ready_is_stopped_and_counts_as_failed_start);
 	tcase_add_test(t, worker_that_lives_after_its_time_may_count_as_ready);
+	tcase_add_loop_test(t, only_a_late_clean_exit_ends_a_start_without_readiness, 0, 3);
 	tcase_add_test(t, report_that_does_not_count_is_logged_with_the_reason);
 	tcase_add_loop_test(t, signal_to_an_app_is_answered_with_the_number_of_its_workers, 0, 2);
 	tcase_add_loop_test(t, stop_signal_may_go_to_the_whole_group, 0, 2);

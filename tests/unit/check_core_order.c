@@ -288,6 +288,59 @@ START_TEST(master_stops_the_last_app_first)
 }
 END_TEST
 
+/* Starts web, db and jobs as workers 1 to 3, with the highest shutdown_priority first, and shuts down. */
+static void
+shut_down_by_priority(void)
+{
+	const struct core_target targets[] = {
+	    {.conf = &web, .launch = &cookies[0], .workers = 1},
+	    {.conf = &db, .launch = &cookies[1], .workers = 1},
+	    {.conf = &conf, .launch = &cookies[2], .workers = 1},
+	};
+
+	conf.name = (char *)"jobs";
+	web.after = NULL;
+	web.shutdown_priority = 2;
+	db.shutdown_priority = 1;
+	web.stop_timeout_ms = db.stop_timeout_ms = 60000;
+	take(&(struct event){.kind = EVENT_CONFIGURE, .configure = {.targets = targets, .len = 3}});
+	for (worker_id w = 1; w <= 3; w++) {
+		spawned(w);
+		gets_ready(w, READY_BY_NOTIFY);
+	}
+	shut_down(SHUTDOWN_GRACEFUL);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 1);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->pid, 1001);
+}
+
+START_TEST(only_apps_without_shutdown_wait_share_five_seconds)
+{
+	web.shutdown_wait = _i;
+	shut_down_by_priority();
+	later((_i ? 20 : 3) * SEC);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 0);
+	exited(1, 0, 0);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 1);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->pid, 1002);
+	later((_i ? 5 : 2) * SEC - 1);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 0);
+	later(1);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 1);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->pid, 1003);
+}
+END_TEST
+
+START_TEST(after_wins_over_shutdown_priority)
+{
+	db.shutdown_priority = 1;
+	db.shutdown_wait = true;
+	both_run();
+	shut_down(SHUTDOWN_GRACEFUL);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 1);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->pid, 1002);
+}
+END_TEST
+
 /* The app in the middle has no worker while it pauses after a crash, and will have one again. */
 START_TEST(app_that_pauses_keeps_its_place_in_the_order)
 {
@@ -482,6 +535,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, new_configuration_ends_the_wait);
 	tcase_add_test(t, master_stops_the_last_app_first);
 	tcase_add_test(t, app_that_pauses_keeps_its_place_in_the_order);
+	tcase_add_loop_test(t, only_apps_without_shutdown_wait_share_five_seconds, 0, 2);
+	tcase_add_test(t, after_wins_over_shutdown_priority);
 	tcase_add_test(t, quick_stop_has_no_order);
 	tcase_add_test(t, circle_of_single_reloads_stops);
 	tcase_add_test(t, release_command_runs_before_the_first_worker);

@@ -52,6 +52,7 @@ core_new(uint64_t seed)
 	c->knows_releases = true;
 	timer_init(&c->measure, TIMER_MEASURE, c);
 	timer_init(&c->oom, TIMER_OOM, c);
+	timer_init(&c->order_wait, TIMER_SHUTDOWN, c);
 	return c;
 }
 
@@ -304,6 +305,7 @@ app_of_timer(const struct timer *t)
 		return t->owner;
 	case TIMER_MEASURE:
 	case TIMER_OOM:
+	case TIMER_SHUTDOWN:
 		break;
 	}
 	return NULL;
@@ -368,6 +370,7 @@ fire_timers(struct core *c)
 			rollout_on_timer(t->owner);
 			break;
 		case TIMER_RELEASE:
+		case TIMER_SHUTDOWN:
 			break; /* the operation that waits for it continues */
 		case TIMER_OUTAGE:
 			outage_report(t->owner, app_of_timer(t)->outage.cause);

@@ -25,6 +25,7 @@ struct core;
 #define CORE_JOB_LOADING_MS 15000 /* the same for a known job, which may be busy at every reload */
 #define CORE_SHOW_MS        8000 /* idle time after which a program without a port is a job */
 #define CORE_PATIENCE_MS    8000 /* a command waits this long for workers that fail to start */
+#define CORE_SHUTDOWN_ORDER_MS 5000 /* total wait for apps without shutdown_wait */
 #define CORE_TAKE_MS        1000 /* time for a ready worker to accept on the offered socket */
 #define CORE_TEST_AFTER_MS  20 /* a program that has said nothing by then is tested */
 #define CORE_LAST_REQUESTS_MS \

@@ -15,6 +15,8 @@
 #include "broodd/core/ops/oprequest.h"
 #include "broodd/core/deploy/rollout.h"
 
+#define ORDER_US (CORE_SHUTDOWN_ORDER_MS * UINT64_C(1000))
+
 static const int exit_system_error = 71; /* sysexits(3) EX_OSERR: a worker could not be ended */
 
 static void
@@ -70,14 +72,61 @@ rest(struct app *a)
 	    a->core->shutdown == SHUTDOWN_GRACEFUL);
 }
 
-/* Stops the apps that no living one comes after. Returns true if there were any. */
+/* Returns true if a has to wait for b because of shutdown_priority. */
+static bool
+holds_up(const struct app *b, const struct app *a)
+{
+	const struct conf_app *conf = b->generation ? b->generation->conf : NULL;
+
+	return conf && a->wanted == APP_RUN && (b->wanted == APP_RUN || app_lives(b)) &&
+	       conf->shutdown_priority > a->generation->conf->shutdown_priority &&
+	       (conf->shutdown_wait || a->core->order_spent_us < ORDER_US);
+}
+
+static bool
+must_wait(const struct app *a)
+{
+	for (const struct app *b = a->core->apps; b; b = b->next)
+		if (holds_up(b, a))
+			return true;
+	return order_is_needed(a);
+}
+
+static void
+pause_order_wait(struct core *c)
+{
+	uint64_t due_us = c->order_wait.due_us;
+
+	if (timer_is_armed(&c->order_wait) && due_us > c->now_us)
+		c->order_spent_us -= due_us - c->now_us < ORDER_US ? due_us - c->now_us : ORDER_US;
+	timer_drop(&c->timers, &c->order_wait);
+}
+
+/* Apps without shutdown_wait share one allowance, so that the last app gets its signal well before `docker stop`
+ * kills the container. It runs only while one of them is stopping and holds up another app. */
+static void
+resume_order_wait(struct core *c)
+{
+	for (const struct app *b = c->apps; b; b = b->next) {
+		for (const struct app *a = c->apps; a && b->wanted != APP_RUN; a = a->next) {
+			if (!holds_up(b, a) || b->generation->conf->shutdown_wait)
+				continue;
+			timer_arm(
+			    &c->timers, &c->order_wait, c->now_us + ORDER_US - c->order_spent_us);
+			c->order_spent_us = ORDER_US;
+			return;
+		}
+	}
+}
+
+/* Stops the apps that need not wait for another. Returns true if there were any. */
 static bool
 rest_next(struct core *c)
 {
 	bool quickly = c->shutdown >= SHUTDOWN_QUICK, any = false;
 
 	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->wanted != APP_RUN || (!quickly && order_is_needed(a)))
+		if (a->wanted != APP_RUN || (!quickly && must_wait(a)))
 			continue;
 		rest(a);
 		any = true;
@@ -85,24 +134,34 @@ rest_next(struct core *c)
 	return any;
 }
 
+/* After reloads of single apps, each may come after the other. shutdown_priority may also contradict `after`,
+ * which wins. Returns true if all apps were waiting, and one has now been stopped. */
+static bool
+break_deadlock(struct core *c)
+{
+	struct app *waits = NULL;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->wanted != APP_RUN && app_lives(a))
+			return false;
+		if (a->wanted == APP_RUN && (!waits || order_is_needed(waits)))
+			waits = a;
+	}
+	if (waits)
+		rest(waits);
+	return waits != NULL;
+}
+
 /* An app that has no process left makes room for the next in the same step. */
 void
 shutdown_in_order(struct core *c)
 {
-	struct app *waits = NULL;
-	bool any_stops = false;
-
 	if (c->shutdown == SHUTDOWN_NONE)
 		return;
-	while (rest_next(c))
+	pause_order_wait(c);
+	while (rest_next(c) || break_deadlock(c))
 		;
-	for (struct app *a = c->apps; a; a = a->next) {
-		any_stops |= a->wanted != APP_RUN && app_lives(a);
-		waits = a->wanted == APP_RUN ? a : waits;
-	}
-	/* After reloads of single apps each may come after the other. */
-	if (waits && !any_stops)
-		rest(waits);
+	resume_order_wait(c);
 }
 
 void

@@ -107,7 +107,8 @@ bool
 app_has_starting_slot(const struct app *a)
 {
 	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
+		if ((a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF) &&
+		    !a->slots[i]->backoff.ran_clean)
 			return true;
 	return false;
 }

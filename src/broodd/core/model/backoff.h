@@ -46,6 +46,7 @@ struct backoff {
 	unsigned failed_run; /* the same, with those within min_uptime */
 	unsigned memory_run; /* workers in a row that soon outgrew max_memory */
 	bool is_waived; /* the slot keeps trying despite a reason to give up (giveup.h) */
+	bool ran_clean; /* the last worker was never ready, but met clean_exit_after */
 	struct boot_budget boot;
 };
 

@@ -57,6 +57,8 @@ struct core {
 	enum conf_exit_when exit_when;
 	struct first_start first_start;
 	enum shutdown_mode shutdown;
+	struct timer order_wait; /* armed while a shutdown is using up CORE_SHUTDOWN_ORDER_MS */
+	uint64_t order_spent_us; /* of that time, once order_wait is due */
 	uint64_t release_changes; /* grows whenever the master may have to save the releases */
 	bool knows_releases; /* false only in the snapshot of an older master */
 	uint64_t oom_kills; /* that explained the death of a worker */

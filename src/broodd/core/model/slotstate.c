@@ -13,8 +13,8 @@
 int
 slot_reserve_timers(struct core *c)
 {
-	/* Two more are core->measure and core->oom. */
-	size_t n = ((size_t)HASH_CNT(by_id, c->workers) + 1) * 4 + TIMERS_OF_APP + 2;
+	/* Three more are in struct core. */
+	size_t n = ((size_t)HASH_CNT(by_id, c->workers) + 1) * 4 + TIMERS_OF_APP + 3;
 
 	for (const struct app *a = c->apps; a; a = a->next)
 		n += a->slots_len + a->spares_len + TIMERS_OF_APP;

@@ -23,6 +23,7 @@ enum timer_owner {
 	TIMER_LOAD,
 	TIMER_SLEEP,
 	TIMER_OUTAGE,
+	TIMER_SHUTDOWN,
 };
 
 struct timer {

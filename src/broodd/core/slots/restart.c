@@ -258,6 +258,18 @@ restart_by_policy(struct slot *s, const struct death *d)
 	}
 }
 
+/* Returns true if a worker that was never ready has finished a batch of work, and the next one is due. */
+static bool
+has_run_clean(const struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = d->generation->conf;
+
+	return !d->end.was_ready && d->end.cause == CAUSE_EXIT && d->end.code == 0 &&
+	       !d->permanent && conf->restart == RESTART_ALWAYS && conf->clean_exit_after_ms > 0 &&
+	       d->end.uptime_us >= conf->clean_exit_after_ms * 1000 &&
+	       !schedule_is_set(s->generation);
+}
+
 /* The worker of a migration has failed. Returns true if it is tried again, or excused. */
 static bool
 spares_migration(struct slot *s, const struct death *d)
@@ -385,6 +397,14 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 	if (!d->end.was_ready && a->rollout.state == ROLLOUT_BACK &&
 	    d->generation == s->generation && !s->before)
 		fail_rollout(s, d);
+	s->backoff.ran_clean = has_run_clean(s, d);
+	if (s->backoff.ran_clean) {
+		backoff_on_ready(&s->backoff);
+		a->ever_ready = true;
+		s->restarts++;
+		slot_start(s, d->reason);
+		return;
+	}
 	if (giveup_judge(s, d))
 		return;
 	if (!restart_is_wanted(s->generation->conf, d))

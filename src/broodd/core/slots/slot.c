@@ -248,6 +248,7 @@ slot_rest(struct slot *s, enum cause cause, const char *reason, bool with_delay)
 		worker_leave(s->current, cause, reason, with_delay);
 	if (app_is_restarting(s->app))
 		move_clients_aside(s);
+	s->backoff.ran_clean = false;
 	slot_set_state(s, SLOT_RESTING, reason);
 }
 
