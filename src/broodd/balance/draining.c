@@ -456,7 +456,7 @@ begin_quiet(struct watch *x, const struct worker *w)
 
 	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
 	x->has_handler = !proc_has_default_action(w->pid, la->app->stop_signal);
-	if (la->wraps_node)
+	if (la->wraps_node || la->is_node_primary)
 		wrapped_drain(&x->wrapped, w->pid);
 }
 

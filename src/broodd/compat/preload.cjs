@@ -18,13 +18,16 @@
  *   - If the master says "hurry", new clients are waiting for this process to exit. Idle connections
  *     are then closed sooner, and an app without a handler gets its signal too: see isOverdue().
  *
- * Behind a wrapper such as npm there is no channel. SIGURG then takes the place of the disconnect,
+ * Behind a wrapper such as npm, and in a primary, SIGURG takes the place of the disconnect,
  * and the servers stay open: see broodd/balance/wrapped.h.
  *
  * Nothing changes for a server that the app closes by itself, for one that the disconnect does not
  * close (listen({port: 0, exclusive: true})), and for connections that were upgraded.
  *
  * A TCP server with `exclusive` or `reusePort` gets its port from the master too: see shareOwnPorts().
+ *
+ * Node.js 12 must be able to parse this file, which rules out optional chaining and nullish
+ * coalescing. Before Node.js 15, it only removes itself from the environment.
  *
  * Metrics are the job of metrics.cjs, which this file loads.
  *
@@ -43,6 +46,7 @@ const SWEEP_MS = 500;
 const HURRY_MS = 1250;		/* for idle and upgraded connections */
 const HURRY_STREAM_MS = 7250;	/* for event streams, some of which end by themselves */
 const SIGNAL_MS = 3000;		/* the master sends its signal within this time */
+const STARTUP_S = 60;		/* a rejection may be fatal for this long */
 
 /* Calls f and ignores exceptions, because an error in this file must not harm the app. */
 function attempt(f, ...args) {
@@ -87,11 +91,12 @@ function withoutThis(options) {
 	const all = words(options);
 
 	for (let i = 0; i < all.length; i++) {
-		const [, glued] = /^(?:--require|-r)=(.*)$/s.exec(all[i].text) ?? [];
+		const [, glued] = /^(?:--require|-r)=(.*)$/s.exec(all[i].text) || [];
 		const apart = all[i].text === '--require' || all[i].text === '-r';
-		const path = apart ? all[i + 1]?.text : glued;
+		const last = all[apart ? i + 1 : i] || {};
+		const path = apart ? last.text : glued;
 		let from = all[i].from;
-		let to = (apart ? all[i + 1] : all[i])?.to;
+		let to = last.to;
 
 		if (path === undefined || !isThisFile(path))
 			continue;
@@ -107,7 +112,7 @@ function withoutThis(options) {
 function cleanEnvironment() {
 	const options = process.env.NODE_OPTIONS;
 	const left = options && withoutThis(options);
-	const [, path] = /^--require=(.*)$/s.exec(process.execArgv[0] ?? '') ?? [];
+	const [, path] = /^--require=(.*)$/s.exec(process.execArgv[0] || '') || [];
 
 	if (path !== undefined && isThisFile(path))
 		process.execArgv.shift();
@@ -137,7 +142,7 @@ function answering(socket) {
 
 /* Returns the unfinished response, if any, of each of a server's HTTP/1 connections. */
 function responsesOf(server) {
-	return connections(server)?.map(answering) ?? [];
+	return (connections(server) || []).map(answering);
 }
 
 let works;
@@ -204,7 +209,7 @@ function closingHeaders(headers) {
 		for (let i = 0; i + 1 < headers.length; i += 2)
 			list.push([headers[i], headers[i + 1]]);
 	else if (!array)
-		list = Object.entries(headers ?? {});
+		list = Object.entries(headers || {});
 	if (list.some(([name, value]) => isConnection(name) && isUpgrade(value)))
 		return undefined;
 	list = list.filter(([name]) => !isConnection(name));
@@ -217,7 +222,7 @@ function closingHeaders(headers) {
 /* Returns the arguments of writeHead() with "Connection: close" among them. */
 function closing(response, socket, args) {
 	const reason = typeof args[1] === 'string';
-	const given = reason ? args[2] : args[1] ?? args[2];
+	const given = reason ? args[2] : args[1] || args[2];
 	let headers;
 
 	if (response.headersSent || Number(args[0]) === 101 || !mayClose(response, socket))
@@ -238,7 +243,7 @@ function follow(response, socket) {
 
 	latest.set(socket, response);
 	response.writeHead = function (...args) {
-		return writeHead.apply(this, attempt(closing, this, socket, args) ?? args);
+		return writeHead.apply(this, attempt(closing, this, socket, args) || args);
 	};
 }
 
@@ -259,9 +264,9 @@ function sweep() {
 		const sockets = answeringWorks() ? connections(server) : null;
 		const idle = new Set(hurry ? attempt(connections, server, 'idle') : null);
 
-		if (!sockets && now - since >= QUIET_MS)
-			server.closeIdleConnections?.();
-		for (const socket of sockets ?? []) {
+		if (!sockets && now - since >= QUIET_MS && server.closeIdleConnections)
+			server.closeIdleConnections();
+		for (const socket of sockets || []) {
 			const last = quiet.get(socket);
 			const isHurried = hurry && (socket.bytesRead === 0 || idle.has(socket));
 
@@ -275,7 +280,7 @@ function sweep() {
 }
 
 function isEventStream(response) {
-	return /^content-type:\s*text\/event-stream/im.test(response?._header ?? '');
+	return /^content-type:\s*text\/event-stream/im.test(response && response._header || '');
 }
 
 /* Returns true if a server has connections that end by themselves. WebSockets and event streams do
@@ -296,7 +301,7 @@ function requestsAreDone() {
  * had their time. Without any connection, it exits by itself. */
 function isOverdue() {
 	const isInUse = (server) => server._connections > 0;
-	const limit = (server) => connections(server)?.some(answering) ? HURRY_STREAM_MS : HURRY_MS;
+	const limit = (server) => responsesOf(server).some(Boolean) ? HURRY_STREAM_MS : HURRY_MS;
 
 	return [...draining.keys()].some(isInUse) && ![...otherServers].some(isInUse) &&
 	    requestsAreDone() &&
@@ -306,9 +311,9 @@ function isOverdue() {
 let awaited = null;		/* {when, run} */
 
 function checkDone() {
-	const {when, run} = awaited ?? {};
+	const {when, run} = awaited || {};
 
-	if (!when?.())
+	if (!when || !when())
 		return;
 	awaited = null;
 	run();
@@ -337,15 +342,15 @@ function take(server) {
 		return false;
 	draining.set(server, performance.now());
 	server.once('close', () => onClosed(server));
-	for (const socket of attempt(connections, server) ?? []) {
+	for (const socket of attempt(connections, server) || []) {
 		const response = answering(socket);
 
 		/* If pipelined requests follow, this answer is not the last, and the last can't be
 		 * reached. */
-		if (response && socket.parser?.incoming === response.req)
+		if (response && socket.parser && socket.parser.incoming === response.req)
 			follow(response, socket);
 	}
-	timer ??= setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
+	timer = timer || setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
 	return true;
 }
 
@@ -364,29 +369,29 @@ function watchSessions({socket}) {
 		session.once('close', () => open.delete(session));
 	};
 
-	if (server?.updateSettings === undefined || sessions.has(server))
+	if (!server || server.updateSettings === undefined || sessions.has(server))
 		return;
 	sessions.set(server, open);
 	server.on('session', add);
 	for (const key of Reflect.ownKeys(socket))
-		if (typeof socket[key]?.goaway === 'function')
+		if (socket[key] && typeof socket[key].goaway === 'function')
 			add(socket[key]);
 }
 
 function closeSessions(server) {
-	for (const session of sessions.get(server) ?? [])
+	for (const session of sessions.get(server) || [])
 		session.close();
 }
 
 /* -- The disconnect. */
 
-const diagnostics = require('diagnostics_channel');
-const requestStart = diagnostics.channel('http.server.request.start');
-const serverSocket = diagnostics.channel('net.server.socket');
+const diagnostics = parseInt(process.versions.node, 10) >= 15 && attempt(require, 'diagnostics_channel');
+const requestStart = diagnostics && diagnostics.channel('http.server.request.start');
+const serverSocket = diagnostics && diagnostics.channel('net.server.socket');
 let begun = false;
 
 function replace(object, name, make) {
-	const original = object?.[name];
+	const original = object[name];
 
 	if (typeof original !== 'function')
 		return;
@@ -413,7 +418,7 @@ function allowClose(server) {
 
 	server.close = function (callback, ...rest) {
 		const forgive = (error) =>
-			error?.code === 'ERR_SERVER_NOT_RUNNING' ? callback() : callback(error);
+			error && error.code === 'ERR_SERVER_NOT_RUNNING' ? callback() : callback(error);
 
 		server.close = close;
 		return close.call(this, typeof callback === 'function' ? forgive : callback, ...rest);
@@ -491,7 +496,7 @@ function onUrgent() {
 }
 
 function isClusterWorker() {
-	return process.connected && require('worker_threads').isMainThread &&
+	return process.connected && loaded('cluster') && require('worker_threads').isMainThread &&
 	    require('cluster').isWorker;
 }
 
@@ -518,7 +523,7 @@ function releaseChannel() {
 		const release = holdChannel();
 
 		return getServer.call(this, server, options, (error, handle, ...rest) => {
-			const close = handle?.close;
+			const close = handle && handle.close;
 
 			if (!error && close && handle.fd === undefined)
 				handle.close = (...args) => (release(), close.apply(handle, args));
@@ -541,7 +546,7 @@ function shareOwnPorts() {
 	prototype.listen = function listen(...args) {
 		const [options] = args;
 
-		if ((options?.exclusive || options?.reusePort) && Number(options.port) > 0)
+		if (options && (options.exclusive || options.reusePort) && Number(options.port) > 0)
 			args[0] = {...options, exclusive: false, reusePort: false};
 		return original.apply(this, args);
 	};
@@ -575,27 +580,115 @@ function loadAddon() {
 	return addon;
 }
 
+/* -- Programs that were written for another process manager. */
+
+/* Returns a function that tells whether a client has sent this process anything. The master's test
+ * connections send nothing, and its health checks identify themselves. */
+function watchForClient() {
+	const sockets = new Set();
+	let isSeen = false;
+	const stop = () => {
+		serverSocket.unsubscribe(onSocket);
+		requestStart.unsubscribe(onRequest);
+		sockets.clear();
+	};
+	const see = () => {
+		isSeen = true;
+		process.nextTick(stop); /* or Node.js 20 would skip the next subscriber */
+	};
+	const onSocket = ({socket}) => {
+		sockets.add(socket);
+		socket.once('close', () => sockets.delete(socket) && socket.bytesRead > 0 && see());
+	};
+	const onRequest = ({request, socket}) =>
+		request.headers['user-agent'] === 'brood' ? sockets.delete(socket) : see();
+
+	serverSocket.subscribe(onSocket);
+	requestStart.subscribe(onRequest);
+	return () => isSeen || [...sockets].some((socket) => socket.bytesRead > 0);
+}
+
+/* A rejection during startup stays fatal, so that a bad release fails and a late database is retried.
+ * A listener could not leave that case to Node.js, and libraries count the listeners. */
+function logRejections() {
+	const options = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
+
+	if (/--unhandled[-_]rejections/.test(options))
+		return;
+	const hasHadClient = watchForClient();
+	const original = process.emit;
+
+	process.emit = function emit(name, ...args) {
+		const isHandled = original.call(this, name, ...args);
+
+		if (isHandled || name !== 'unhandledRejection' ||
+		    (process.uptime() < STARTUP_S && !hasHadClient()))
+			return isHandled;
+		attempt(() => console.error('Unhandled rejection:', args[0]));
+		return true;
+	};
+}
+
+/* Node.js has already loaded the module, so this watches for the app to ask for its role. An ES module
+ * does so by importing it. */
+function warnOfCluster() {
+	const cluster = require('cluster');
+	const roles = {isPrimary: false, isMaster: false, isWorker: true};
+	const onRead = () => {
+		if (/node:(net|dgram):/.test(String(new Error().stack)))
+			return;
+		for (const [name, value] of Object.entries(roles))
+			Object.defineProperty(cluster, name, {value, writable: true});
+		console.error('brood: warning: this program uses the cluster module, but runs as a worker, ' +
+		    'so the code for its primary is skipped; to run it as the primary, use ' +
+		    '--set take=fds --set handover=after');
+	};
+
+	for (const name of Object.keys(roles))
+		Object.defineProperty(cluster, name, {
+			get: () => (attempt(onRead), roles[name]),
+			set: (value) => Object.assign(roles, {[name]: value}),
+		});
+}
+
+function drainOnUrgent() {
+	process.on('SIGURG', onUrgent);
+	watchAllSessions();
+}
+
 function main() {
+	const features = (process.env.BROOD_NODE_FEATURES || '').split(',');
+
+	delete process.env.BROOD_NODE_FEATURES;
+	if (!diagnostics) {
+		cleanEnvironment();
+		return;
+	}
 	/* turbo passes NODE_OPTIONS on to its tasks, but filters out brood's own variables. */
 	if (process.env.TURBO_HASH && !process.env.BROOD_APP)
 		process.env.BROOD_NODE_WRAPPED = '1';
 	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED), attempt(loadAddon));
 	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
 	if (process.env.BROOD_NODE_WRAPPED) {
-		if (!require('worker_threads').isMainThread)
-			return;
-		process.on('SIGURG', onUrgent);
-		watchAllSessions();
+		if (require('worker_threads').isMainThread)
+			drainOnUrgent();
 		return;
 	}
 	cleanEnvironment();
+	if (features.includes('log-rejections'))
+		attempt(logRejections);
+	hurry = features.includes('hurry');
+	if (features.includes('drain'))
+		drainOnUrgent();
 	if (!isClusterWorker())
 		return;
 	attempt(releaseChannel);
 	attempt(shareOwnPorts);
+	if (features.includes('warn-cluster'))
+		attempt(warnOfCluster);
 	/* Run before the listener of the cluster module, which exists already. */
 	process.prependListener('internalMessage', (message) => {
-		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
+		if (message && message.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
 			attempt(begin, message);
 	});
 	if (parseInt(process.versions.node, 10) < 24)

@@ -428,6 +428,14 @@ runs_to_its_end(const struct conf_app *app)
 	       (app->restart == RESTART_NEVER && is_single && app->listen_len == 0 && !app->offer);
 }
 
+/* Returns true if the app has a setting that Node.js can follow only as a cluster worker. */
+static bool
+needs_cluster(const struct conf_app *app)
+{
+	return app->spares > 0 || app->relay == RELAY_ALL ||
+	       socket_plan_topology(app) == TOPOLOGY_DISPATCHED;
+}
+
 /* Replaces take = auto by what fits the command. A wrapper such as npm runs as it is where the
  * master sees its descendants call bind(). */
 static int
@@ -440,11 +448,15 @@ resolve_take(struct launch *la, struct err *e)
 	int r = 0;
 
 	la->context.take = socket_plan_take(la->app);
-	if (la->context.take != TAKE_AUTO && la->context.take != TAKE_NODE)
+	if (la->context.take != TAKE_AUTO && la->context.take != TAKE_NODE && !la->app->node_primary)
 		return 0;
 	command = follow(&trail, la->argv, la->program);
 	if (trail.ends_in_launcher && wants_interception(la) && can_intercept(la))
 		command = FOLLOW_WRAPPER;
+	if (la->app->node_primary && la->context.take == TAKE_AUTO && !needs_cluster(la->app))
+		la->context.take = TAKE_FDS;
+	la->is_node_primary =
+	    la->app->node_primary && la->context.take == TAKE_FDS && command == FOLLOW_NODE;
 	is_eval = command == FOLLOW_NODE && nodewords_is_node(la->argv[0]) &&
 	          nodewords_is_bare_eval(la->argv);
 	if (la->context.take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
@@ -669,7 +681,8 @@ listener_exit_code(int r)
 static void
 tell_of_wrapper(const struct launch *la)
 {
-	if (la->direct.len == 0 || strstr(str_text(&la->direct), "node_modules/"))
+	if (la->direct.len == 0 || la->app->node_primary ||
+	    strstr(str_text(&la->direct), "node_modules/"))
 		return;
 	log_info("wrapper_kept", NULL,
 	    "app %s: %s keeps running as the program's parent; to save memory and join the Node.js "

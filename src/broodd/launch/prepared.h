@@ -52,6 +52,7 @@ struct launch {
 					 * start its program directly; empty = none is known */
 	bool is_node_job;		/* a Node program that runs to its end: it has process.send(),
 					 * but is no worker of a cluster, which Node would keep alive */
+	bool is_node_primary; /* Node.js itself runs outside the cluster, because of node_primary */
 	bool binds_listeners; /* the program has to bind the addresses of `listen` itself */
 	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
 	unsigned extras; /* extras.c: what the latest worker got */

@@ -37,7 +37,7 @@
 #define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
 #define PID_ROOM    11 /* digits of a pid and the terminator */
 #define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
-#define WORKER_VARS 30 /* variables that tell workers of a generation apart */
+#define WORKER_VARS 31 /* variables that tell workers of a generation apart */
 
 void
 scratch_reset(struct scratch *s)
@@ -368,6 +368,20 @@ add_node_option(struct scratch *s, const struct launch *la, const char *file)
 	return r;
 }
 
+/* Lists the optional features that main() in compat/preload.cjs turns on. */
+static void
+add_preload_features(struct scratch *s, const struct launch *la, const struct launch_worker *w)
+{
+	bool drains = la->is_node_primary && la->plan.intercepted;
+	const char *drain = la->app->handover == HANDOVER_AFTER ? "drain,hurry" : "drain";
+	bool warns = la->app->node_primary && la->plan.asks_to_listen && w->restarts == 0;
+	bool logs = la->app->node_log_rejections;
+
+	if (drains || warns || logs)
+		add_var(s, 0, "BROOD_NODE_FEATURES=%s,%s,%s", drains ? drain : "",
+		    warns ? "warn-cluster" : "", logs ? "log-rejections" : "");
+}
+
 /* Adds the preload script for Node, and the variables that it reads. */
 static int
 add_preload(struct scratch *s, const struct launch *la, const struct launch_worker *w)
@@ -380,6 +394,8 @@ add_preload(struct scratch *s, const struct launch *la, const struct launch_work
 		return 0;
 	if (la->wraps_node)
 		add_var(s, 0, "BROOD_NODE_WRAPPED=1");
+	else
+		add_preload_features(s, la, w);
 	if (w->metrics_path)
 		add_var(s, 0, "BROOD_METRICS_FIFO=%s", w->metrics_path);
 	str_addf(&word, "--require=%s", launch_libexec(EXTRAS_NODE_SCRIPT, &path));
