@@ -112,7 +112,7 @@ check_loads(const struct str *text)
 }
 
 static void
-check_draft(const struct draft *d)
+check_draft(const struct draft *d, bool is_direct)
 {
 	struct str text = {0};
 	int r = draft_render(d, &text);
@@ -122,8 +122,8 @@ check_draft(const struct draft *d)
 		check_loads(&text);
 	str_free(&text);
 	for (size_t i = 0; i < d->notes_len; i++)
-		REQUIRE(d->notes[i].file && *d->notes[i].text && d->notes[i].remedy &&
-		        *d->notes[i].remedy);
+		REQUIRE(d->notes[i].file && *d->notes[i].text &&
+		        (is_direct || (d->notes[i].remedy && *d->notes[i].remedy)));
 }
 
 static int
@@ -162,16 +162,15 @@ translate(struct import *im, char format, const char *text, size_t len, struct e
 	return r;
 }
 
-int
-LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void
+check_input(const uint8_t *data, size_t size, bool is_direct)
 {
 	struct import im = {.world = &world, .directory = "/d", .environment = "q"};
 	struct err e = {0};
 	char *text;
 	int r;
 
-	if (size == 0)
-		return 0;
+	im.is_direct = is_direct;
 	/* Files are read into strings with an end. */
 	text = malloc(size);
 	REQUIRE(text);
@@ -183,8 +182,18 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	REQUIRE(r == 0 || r == -EINVAL);
 	REQUIRE(r == 0 || *e.text);
 	if (r == 0)
-		check_draft(&im.draft);
+		check_draft(&im.draft, is_direct);
 	draft_done(&im.draft);
 	free(text);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	if (size == 0)
+		return 0;
+	check_input(data, size, false);
+	if (!strchr("pcu", data[0]))
+		check_input(data, size, true);
 	return 0;
 }

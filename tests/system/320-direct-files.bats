@@ -259,3 +259,19 @@ END
 	[ "$(variable one SECRET) $(variable one MY_SECRET)" = "unset 2" ]
 	[ "$(variable none DB)" = unset ]
 }
+
+@test "JSON with one app or a list is an ecosystem file, and reload starts an app that it names" {
+	echo '{"name": "one", "script": "sleep", "args": "1000", "min_uptime": 50}' > one.json
+	echo '[{name: "two", script: "sleep", args: "1000", min_uptime: 50}]' > list.json
+	PM2_KILL_TIMEOUT=9000 PM2_KILL_SIGNAL=SIGHUP brood start one.json
+	run -0 brood config one
+	[[ $output == *"stop_signal = HUP"* && $output == *"stop_timeout = 9s"* ]]
+	brood start list.json
+	brood start -a other -l none --set ready=delay:50ms -- sleep 1000
+	brood stop all
+	brood reload all
+	run ! has_worker one
+	NEW=1 brood reload two other --update-env
+	[ "$(variable two NEW)" = 1 ]
+	run ! has_worker other
+}

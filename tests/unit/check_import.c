@@ -18,7 +18,8 @@
 #include "brood/import/sections.h"
 #include "brood/import/splitwords.h"
 
-static char *const some_env[] = {"HOME=/home/me", "PATH=/usr/bin", "STAGE=prod", "LOCAL=x", NULL};
+static char *const some_env[] = {"HOME=/home/me", "PATH=/usr/bin", "STAGE=prod", "LOCAL=x",
+    "WORDS=a 'b c'", "NOTHING=", "PAIRS=A=1,B=2", "STREAM=/dev/stdout", NULL};
 
 /* --- the machine ---------------------------------------------------------------------------- */
 
@@ -62,6 +63,7 @@ static const struct file files[] = {
 static const char *env_file; /* the text of .env */
 static const char *script; /* of an ecosystem file in JavaScript */
 static json_t *loaded; /* by that script */
+static bool is_direct;
 
 static const struct file *
 find(const char *path)
@@ -145,7 +147,7 @@ static struct result
 import(const char *format, const char *text, const char *environment)
 {
 	struct import im = {.world = &world, .directory = "/srv/app", .environment = environment,
-	    .source = script, .loaded = loaded};
+	    .source = script, .loaded = loaded, .is_direct = is_direct};
 	struct result r = {0};
 
 	draft_init(&im.draft, format, "the-file");
@@ -1424,6 +1426,68 @@ END_TEST
 #define LOOP(tc, test, rows) \
 	tcase_add_loop_test(tc, test, 0, (int)(sizeof(rows) / sizeof((rows)[0])))
 
+/* --- files that are run directly ------------------------------------------------------------ */
+
+#define NPM       "script: 'npm', args: 'run deep'"
+#define AS_IS     "command = npm run deep\n"
+#define UNWRAPPED "command = node server.js --deep\n"
+#define PRIMARY   "node_primary = yes\n"
+#define LOGS      "node_log_rejections = yes\n"
+#define HELD      "!take = node\n!take = fds\n" PRIMARY
+#define PROGRAM   "[program:a]\ncommand="
+
+static const struct {
+	const char *text, *direct, *imported;
+} direct_files[] = {
+    {"{script: 'server.js'}", PRIMARY LOGS "take = fds\nstdin = open",
+        "!" PRIMARY "!" LOGS "!stdin = open"},
+    {"{script: 'server.js', instances: 1}", LOGS "!" PRIMARY "!stdin = open", "!" LOGS},
+    {"{script: 'server.js', wait_ready: true}", HELD, "take = node"},
+    {"{script: 'server.js', wait_ready: true, uid: 'ann'}", PRIMARY "take = node", ""},
+    {"{script: 'server.js', shutdown_with_message: true}", "take = node\n!" PRIMARY, ""},
+    {"{script: 'server.js', min_uptime: '1h'}", "ready = auto\nnotes 0", "ready = uptime:1h"},
+    {"{script: 'server.js', min_uptime: '1m'}", "ready = uptime:1m", ""},
+    {"{script: 'node server.js'}", PRIMARY "!" LOGS, ""},
+    {"{" NPM "}", AS_IS "take = fds\n!" LOGS, UNWRAPPED},
+    {"{" NPM ", exec_mode: 'cluster'}", UNWRAPPED "take = node\n!" LOGS, ""},
+    {"{" NPM ", wait_ready: true}", UNWRAPPED "take = node", ""},
+    {"{script: 'pnpm', args: 'run deep'}", UNWRAPPED, ""}, /* it is not installed */
+    {"{script: 'A=line node server.js', env: {A: 'file'}}", "A = line", "A = line"},
+    {"{script: 'npm', args: 'run cross', instances: 2, env: {A: 2}}", "A = 1", "A = 1"},
+    {PROGRAM "npm run deep", AS_IS HELD, UNWRAPPED "take = node"},
+    {PROGRAM "npm run deep\nuser=ann", UNWRAPPED PRIMARY "take = node", ""},
+    {PROGRAM "npm run deep\n[supervisord]\nuser=ann", UNWRAPPED "take = node", ""},
+    {PROGRAM "npm run cross\nnumprocs=2\nenvironment=A=2", "A = 1\ntake = node", "A = 1"},
+    {PROGRAM "x %(ENV_NOTHING)s %(ENV_WORDS)s", "command = x a \"b c\"", "!command = x a \"b c\""},
+    {PROGRAM "x %(ENV_STAGE)s '%(ENV_WORDS)s'", "command = x ${STAGE} ${WORDS}", ""},
+    {PROGRAM "x\nenvironment=C=%(ENV_WORDS)s, %(ENV_PAIRS)s", "A = 1\nB = 2\nC = ${WORDS}", "!A = 1"},
+    {PROGRAM "x\nstdout_logfile=%(ENV_STREAM)s", "log = inherit", "log = file:${STREAM}"},
+    {PROGRAM "x", "clean_exit_after = 1s\nshutdown_priority = 999\nshutdown_wait = no\nstdin = open",
+        "!clean_exit_after = 1s\n!shutdown_priority = 999\n!stdin = open"},
+    {PROGRAM "x\nstartsecs=1\npriority=-5\nstopwaitsecs=9",
+        "!clean_exit_after = 1s\nshutdown_priority = -5\nshutdown_wait = yes", ""},
+    {PROGRAM "x\npriority=5\n[group:g]\nprograms=a\npriority=7", "shutdown_priority = 7", ""},
+};
+
+static bool
+can_intercept(void *arg)
+{
+	(void)arg;
+	return true;
+}
+
+START_TEST(a_file_that_is_run_directly_stays_closer_to_the_original)
+{
+	const char *text = direct_files[_i].text, *format = *text == '{' ? "pm2" : "supervisord";
+
+	world.can_intercept_as_root = can_intercept;
+	is_direct = true;
+	expect(format, text, NULL, direct_files[_i].direct);
+	is_direct = false;
+	expect(format, text, NULL, direct_files[_i].imported);
+}
+END_TEST
+
 static void
 add_languages(Suite *s)
 {
@@ -1470,6 +1534,7 @@ add_formats(Suite *s)
 	LOOP(tc, each_key_of_a_program_has_its_place, programs);
 	LOOP(tc, fastcgi_programs_get_their_socket_as_descriptor_0, sockets);
 	tcase_add_test(tc, the_rest_of_supervisord_goes_to_the_master_or_is_noted);
+	LOOP(tc, a_file_that_is_run_directly_stays_closer_to_the_original, direct_files);
 	tcase_add_test(tc, included_files_are_read);
 	tcase_add_test(tc, processes_that_pm2_saved_are_apps);
 	tcase_add_test(tc, servers_of_an_ordinary_user_keep_their_port_in_a_reload);

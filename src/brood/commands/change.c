@@ -16,6 +16,7 @@
 #include "brood/commands/apply.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/direct/roster.h"
 #include "brood/everywhere.h"
 #include "brood/resolve.h"
 #include "lib/client/interrupt.h"
@@ -407,6 +408,19 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 	return code;
 }
 
+static bool
+is_stopped_pm2_app(struct target *t)
+{
+	struct failure ignored = {0}; /* the reload reports it */
+	struct instance *in = &t->instance;
+	bool is_stopped = t->name && json_is_true(json_object_get(client_hello(in->client), "adhoc")) &&
+	                  instance_get_status(in, 0, &ignored) == 0 &&
+	                  strcmp(text_of(target_find_app(in->status, t->name, NULL), "state"), "resting") == 0;
+
+	failure_done(&ignored);
+	return is_stopped && roster_is_pm2_app(in, t->name);
+}
+
 int
 cmd_reload(const struct cli *cli, struct target *t)
 {
@@ -415,6 +429,9 @@ cmd_reload(const struct cli *cli, struct target *t)
 
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
+	/* Deploy scripts rely on `pm2 reload APP` to start it. */
+	if (is_stopped_pm2_app(t))
+		return deploy_to_master(cli, t, t->name, NULL);
 	return reload(cli, t, &ch, NULL);
 }
 

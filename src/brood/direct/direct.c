@@ -20,6 +20,8 @@
 #include "brood/start/start.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/member.h"
+#include "lib/conf/conftext.h"
+#include "lib/util/err.h"
 #include "lib/util/mem.h"
 
 /* --- the command line ----------------------------------------------------------------------- */
@@ -164,6 +166,24 @@ find_obstacle(const struct fileapps *fa, const struct fileapp *app)
 	return why.data;
 }
 
+/* A master of 0.4.0 or earlier would reject the keys that it does not know. */
+static int
+deploy_text(const struct cli *cli, struct target *t, const char *text)
+{
+	static const char *const unknown[] = {"node_primary=", "node_log_rejections=", NULL};
+	struct str plain = {0};
+	struct err e = {0};
+	int code;
+
+	if (json_is_true(json_object_get(client_hello(t->instance.client), "node_keys")))
+		return deploy_to_master(cli, t, NULL, text);
+	code = conf_text_edit(text, &(struct conf_edit){.settings = unknown}, &plain, &e) < 0
+	           ? cli_fail(cli, CLI_SYSTEM, "%s", e.text)
+	           : deploy_to_master(cli, t, NULL, str_text(&plain));
+	str_free(&plain);
+	return code;
+}
+
 static int
 deploy_app(const struct cli *cli, struct target *t)
 {
@@ -177,7 +197,7 @@ deploy_app(const struct cli *cli, struct target *t)
 	if (saved_is_served(cli, s))
 		return instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0
 		           ? cli_fail_done(cli, &f)
-		           : deploy_to_master(cli, t, NULL, s->next_text);
+		           : deploy_text(cli, t, s->next_text);
 	str_add(&text, s->next_text);
 	code = savedverb_start_command(cli, &(struct start){0}, s->name, &text);
 	str_free(&text);
@@ -187,7 +207,7 @@ deploy_app(const struct cli *cli, struct target *t)
 /* All texts are made first, so that an error changes nothing. The apps then start side by side, because
  * any of them may need another. */
 static int
-deploy_apps(const struct cli *cli, const struct fileapps *fa)
+deploy_apps(const struct cli *cli, struct fileapps *fa)
 {
 	struct saved_list jobs = {.items = calloc(fa->len, sizeof(*jobs.items))};
 	int code = CLI_OK;
@@ -260,7 +280,7 @@ list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
 }
 
 int
-direct_start(const struct fileapps *fa)
+direct_start(struct fileapps *fa)
 {
 	const struct cli *cli = fa->file.cli;
 

@@ -21,6 +21,6 @@ void direct_explain_no_file(const struct cli *cli);
  * sets *ret_names to a new array like that of target_list_names(). */
 int direct_run(const struct cli *parsed, const char *file, json_t **ret_names);
 /* Runs or deploys the loaded apps, depending on their command. Returns the exit code. */
-int direct_start(const struct fileapps *fa);
+int direct_start(struct fileapps *fa);
 
 #endif

@@ -200,6 +200,13 @@ remembered(const struct fileapp *app, const char *member)
 	return text_of(json_object_get(app->known, "memo"), member);
 }
 
+/* Returns the --env that the app keeps from an earlier command, or NULL. */
+static const char *
+get_kept_env(const struct fileapps *fa, const struct fileapp *app)
+{
+	return !fa->file.cli->environment && *remembered(app, "env") ? remembered(app, "env") : NULL;
+}
+
 static bool
 is_note_due(const struct fileapps *fa, const struct draft_note *n)
 {
@@ -211,6 +218,7 @@ is_note_due(const struct fileapps *fa, const struct draft_note *n)
 		return false; /* choose_name() has the last word */
 	for (const struct fileapp *app = fa->items; app < fa->items + fa->len; app++)
 		if ((is_general || n->app == fa->draft.apps[app->index]) &&
+		    !(n->weight == NOTE_ERROR && get_kept_env(fa, app)) &&
 		    (n->weight != NOTE_PLAIN || strcmp(remembered(app, "digest"), fa->digest) != 0))
 			return true;
 	return false;
@@ -229,17 +237,17 @@ fileapps_print_notes(const struct fileapps *fa)
 	free(due);
 }
 
-/* Prints the warnings that only the translation with a remembered --env has for this app. */
+/* Prints an app's errors in the translation with a remembered --env, and the warnings that only it has. */
 static void
 print_added_warnings(
-    const struct fileapps *fa, const struct fileapp *app, const struct draft *again)
+    const struct fileapps *fa, const struct draft_app *source, const struct draft *again)
 {
 	for (size_t i = 0; i < again->notes_len; i++) {
 		struct draft_note *n = &again->notes[i];
-		bool is_due =
-		    n->weight != NOTE_PLAIN && (!n->app || n->app == again->apps[app->index]);
+		bool is_due = n->weight != NOTE_PLAIN && (!n->app || n->app == source);
+		bool is_own_error = n->app && n->weight == NOTE_ERROR;
 
-		for (size_t k = 0; is_due && k < fa->draft.notes_len; k++)
+		for (size_t k = 0; is_due && !is_own_error && k < fa->draft.notes_len; k++)
 			is_due = strcmp(n->text, fa->draft.notes[k].text) != 0;
 		if (is_due)
 			importfile_print_notes(&fa->file, n, 1);
@@ -348,21 +356,41 @@ add_background(const struct fileapps *fa, const struct fileapp *app, const struc
 	return code;
 }
 
+/* A file that reads --env may list other apps with it, or rename them. Returns NULL if the app is gone. */
+static const struct draft_app *
+find_again(const struct fileapps *fa, const struct fileapp *app, const struct draft *again)
+{
+	const char *name = draft_app_name(fa->draft.apps[app->index]);
+
+	for (size_t i = 0; i < again->apps_len; i++)
+		if (strcmp(draft_app_name(again->apps[i]), name) == 0)
+			return again->apps[i];
+	return fa->file.evaluated_for ? NULL : again->apps[app->index];
+}
+
 int
-fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, struct str *out)
+fileapps_add_instance(struct fileapps *fa, struct fileapp *app, struct str *out)
 {
 	const struct cli *cli = fa->file.cli;
-	const char *last = remembered(app, "env");
-	struct draft again;
+	const char *last = get_kept_env(fa, app);
+	const struct draft_app *source;
+	struct draft again = {0};
 	int code;
 
-	if (cli->environment || !*last)
+	if (!last)
 		return add_background(fa, app, fa->draft.apps[app->index], cli->environment, out);
 	cli_hint(cli, "(%s keeps --env %s)", app->name, last);
-	code = importfile_translate(&fa->file, last, &again);
-	if (code == CLI_OK) {
-		print_added_warnings(fa, app, &again);
-		code = add_background(fa, app, again.apps[app->index], last, out);
+	code = importfile_evaluate_for(&fa->file, last);
+	if (code == CLI_OK)
+		code = importfile_translate(&fa->file, last, &again);
+	source = code == CLI_OK ? find_again(fa, app, &again) : NULL;
+	if (source) {
+		print_added_warnings(fa, source, &again);
+		app->is_broken = has_error(&again, source);
+		code = add_background(fa, app, source, last, out);
+	} else if (code == CLI_OK) {
+		code = cli_fail(cli, CLI_CONFIG, "%s has no app \"%s\" with --env %s; pass --env",
+		    fa->file.file, app->spelling, last);
 	}
 	draft_done(&again);
 	return code;

@@ -39,8 +39,9 @@ int fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret)
 void fileapps_done(struct fileapps *fa);
 /* Prints the errors and warnings, and the notes that the user has not seen for this version of the file. */
 void fileapps_print_notes(const struct fileapps *fa);
-/* Appends the text of a background instance for one app, including the caller's variables. */
-int fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, struct str *out);
+/* Appends the text of a background instance for one app, including the caller's variables. With a remembered
+ * --env, this may evaluate the file again, and updates app->is_broken. */
+int fileapps_add_instance(struct fileapps *fa, struct fileapp *app, struct str *out);
 /* Appends the text of one foreground instance for all of them. --set applies to each app. */
 int fileapps_add_foreground(const struct fileapps *fa, struct str *out);
 

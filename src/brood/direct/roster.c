@@ -44,19 +44,37 @@ roster_parse_memo(const char *text)
 	return memo;
 }
 
-bool
-roster_shares_master(const struct instance *in)
+static json_t *
+fetch_memo(const struct instance *in)
 {
 	struct str text = {0};
 	json_t *memo;
-	size_t apps;
 
 	served_get_text(in, &text);
 	memo = roster_parse_memo(str_text(&text));
-	apps = json_object_size(json_object_get(memo, "spellings"));
-	json_decref(memo);
 	str_free(&text);
+	return memo;
+}
+
+bool
+roster_shares_master(const struct instance *in)
+{
+	json_t *memo = fetch_memo(in);
+	size_t apps = json_object_size(json_object_get(memo, "spellings"));
+
+	json_decref(memo);
 	return apps > 1;
+}
+
+bool
+roster_is_pm2_app(const struct instance *in, const char *app)
+{
+	json_t *memo = fetch_memo(in);
+	bool is_pm2 = json_object_get(json_object_get(memo, "spellings"), app) &&
+	              !json_object_get(json_object_get(memo, "groups"), app);
+
+	json_decref(memo);
+	return is_pm2;
 }
 
 /* file is NULL for an instance that has a text. */

@@ -35,5 +35,7 @@ bool roster_shares_master(const struct instance *in);
 json_t *roster_parse_memo(const char *text);
 /* Identifies a value of PM2_HOME, which may be NULL. PM2's default is 0, however it is spelled. */
 json_int_t roster_hash_home(const char *pm2_home);
+/* Returns true if the master's app came from an ecosystem file. */
+bool roster_is_pm2_app(const struct instance *in, const char *app);
 
 #endif

@@ -146,7 +146,9 @@ import_passwd_field(const struct import *im, const char *user, int n)
 void
 import_privileges(struct import *im, struct draft_app *app, bool is_restricted)
 {
-	if (is_restricted && draft_has_key(app, "handover") && !draft_has_key(app, "take"))
+	bool may_bind = draft_has_key(app, "handover") || draft_has_key(app, "node_primary");
+
+	if (is_restricted && may_bind && !draft_has_key(app, "take"))
 		draft_key(&im->draft, app,
 		    "the app's port stays open during a reload; \"no\" allows sudo and ping, but "
 		    "the port is then closed until the new process opens it",
@@ -156,6 +158,15 @@ import_privileges(struct import *im, struct draft_app *app, bool is_restricted)
 		    "sudo, ping and sendmail keep working; \"yes\" is safer if you do not need "
 		    "them",
 		    "no_new_privs", "no");
+}
+
+bool
+import_can_hold_port(const struct import *im, const char *user)
+{
+	const struct world *world = im->world;
+
+	return word_is(user, (const char *const[]){"", "0", "root", NULL}) &&
+	       world->can_intercept_as_root && world->can_intercept_as_root(world->arg);
 }
 
 void
@@ -312,7 +323,7 @@ take_trail(struct import *im, const struct about *at, struct trail *t, struct wo
 	*w = t->words;
 	t->words = (struct words){0};
 	for (size_t i = 0; i < t->names.len; i++)
-		draft_env(&im->draft, at, t->names.items[i], t->values.items[i]);
+		draft_assign(&im->draft, at, t->names.items[i], t->values.items[i]);
 	note_hooks(im, at, &t->before);
 	note_hooks(im, at, &t->beside);
 	if (t->watches)
@@ -330,8 +341,32 @@ take_trail(struct import *im, const struct about *at, struct trail *t, struct wo
 	}
 }
 
+static bool
+is_node(struct import *im, const char *directory, const char *program)
+{
+	char *path = strchr(program, '/') ? import_path(directory, program) : NULL;
+	bool is = nodewords_is_node(program) || (path && import_kind(im, path) == PATH_NODE);
+	char *real = is && path ? find_real(im, path) : NULL;
+
+	is &= !real || !wrapper_is_launcher(real);
+	mem_free(real);
+	mem_free(path);
+	return is;
+}
+
+/* Returns true if the wrapper `word` stays. One that is not installed, or that would daemonize, cannot. */
+static bool
+keeps_wrapper(struct import *im, const struct trail *t, const char *word)
+{
+	if (im->keep_wrapper == KEEP_NEVER || t->supervised ||
+	    (!strchr(word, '/') && import_in_path(im, word) == PATH_NONE))
+		return false;
+	return im->keep_wrapper == KEEP_ALWAYS || !is_node(im, t->directory, t->words.items[0]);
+}
+
 static void
-follow_wrappers(struct import *im, const struct about *at, const char *directory, struct words *w)
+follow_wrappers(struct import *im, const struct about *at, const char *directory, struct words *w,
+    struct program *ret)
 {
 	const struct files files = {
 	    .arg = im, .read = read_file, .kind = find_kind, .real = find_real};
@@ -345,28 +380,21 @@ follow_wrappers(struct import *im, const struct about *at, const char *directory
 	/* There is no brood.conf to add a "prestart" build or migration to, so let npm run it. */
 	if (im->is_direct && t.before.len + t.beside.len > 0)
 		t.lost = true;
-	if (trail_failed(&t))
+	ret->has_wrapper = kind == FOLLOW_WRAPPER;
+	if (trail_failed(&t)) {
 		im->draft.failed = true;
-	else if (kind == FOLLOW_WRAPPER && t.lost)
+	} else if (ret->has_wrapper && t.lost) {
+		ret->keeps_wrapper = im->is_direct;
 		note_lost(im, &mine, &t);
-	else if (kind == FOLLOW_WRAPPER)
+	} else if (ret->has_wrapper && keeps_wrapper(im, &t, w->items[0])) {
+		ret->keeps_wrapper = true;
+		ret->is_node = is_node(im, directory, t.words.items[0]);
+	} else if (ret->has_wrapper) {
 		take_trail(im, at, &t, w);
+	}
 	trail_done(&t);
 	mem_free(program);
 	mem_free(real);
-}
-
-static bool
-is_node(struct import *im, const char *directory, const char *program)
-{
-	char *path = strchr(program, '/') ? import_path(directory, program) : NULL;
-	bool is = nodewords_is_node(program) || (path && import_kind(im, path) == PATH_NODE);
-	char *real = is && path ? find_real(im, path) : NULL;
-
-	is &= !real || !wrapper_is_launcher(real);
-	mem_free(real);
-	mem_free(path);
-	return is;
 }
 
 /* The command as it is to run. PM2 and supervisord hold standard input open, foreman hands on the terminal's. */
@@ -389,10 +417,11 @@ import_command(struct import *im, const struct about *at, const char *from, cons
 	*ret = (struct program){0};
 	mine.key = "command";
 	if (w->len > 0 && !w->failed)
-		follow_wrappers(im, at, directory, w);
+		follow_wrappers(im, at, directory, w, ret);
 	add_command(im, &mine, from, w);
-	if (w->len > 0 && !w->failed) {
+	if (w->len > 0 && !w->failed && !ret->keeps_wrapper) {
 		ret->is_node = is_node(im, directory, w->items[0]);
+		ret->is_node_tool = !ret->is_node && import_in_path(im, w->items[0]) == PATH_NODE;
 		(void)snprintf(ret->name, sizeof(ret->name), "%s", path_base(w->items[0]));
 	}
 }
@@ -432,7 +461,7 @@ give_to_shell(struct import *im, const struct about *at, const char *from, struc
 {
 	struct words w = {0};
 
-	words_add(&w, "sh");
+	words_add(&w, im->shell ? im->shell : "sh");
 	words_add(&w, "-c");
 	words_add(&w, l->script ? l->script : "");
 	add_command(im, at, from, &w);
@@ -472,7 +501,7 @@ import_shell_line(struct import *im, const struct about *at, const char *from, c
 	if (l.directory.len > 0)
 		set_directory(im, &mine, directory, l.directory.items[0]);
 	for (size_t i = 0; i < l.names.len; i++)
-		draft_env(&im->draft, &mine, l.names.items[i], l.values.items[i]);
+		draft_assign(&im->draft, &mine, l.names.items[i], l.values.items[i]);
 	if (l.needs)
 		give_to_shell(im, &mine, from, &l, ret);
 	else

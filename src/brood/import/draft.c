@@ -33,6 +33,7 @@
 struct line {
 	char *from, *key; /* key NULL: no memory, d->failed */
 	struct str value;
+	bool is_assigned; /* a variable that the command itself sets */
 };
 
 struct draft_app {
@@ -130,6 +131,18 @@ draft_add_variable(struct str *text, const char *name, const char *fallback)
 {
 	str_addf(text, "%c%s%s%s%c", HOLE_VARIABLE, name, fallback ? ":-" : "",
 	    fallback ? fallback : "", HOLE_END);
+}
+
+size_t
+draft_parse_variable(const char *text, struct str *ret_name)
+{
+	const char *end = *text == HOLE_VARIABLE ? strchr(text, HOLE_END) : NULL;
+
+	if (!end)
+		return 0;
+	str_reset(ret_name);
+	str_add_n(ret_name, text + 1, strcspn(text + 1, (const char[]){':', HOLE_END, '\0'}));
+	return (size_t)(end - text) + 1;
 }
 
 bool
@@ -453,8 +466,9 @@ is_env_name(const char *name)
 	return name[n] == '\0' && n <= 1024;
 }
 
-void
-draft_env(struct draft *d, const struct about *at, const char *name, const char *text)
+static void
+set_variable(
+    struct draft *d, const struct about *at, const char *name, const char *text, bool is_assigned)
 {
 	struct str value = {0};
 	struct line *l;
@@ -475,6 +489,7 @@ draft_env(struct draft *d, const struct about *at, const char *name, const char 
 	l = set_line(d, &at->app->env, &at->app->env_len, name, false);
 	if (!l)
 		goto out;
+	l->is_assigned = is_assigned;
 	if (is_plain(&value) && value.data[0] != '"')
 		str_add_n(&l->value, value.data, value.len);
 	else
@@ -482,6 +497,27 @@ draft_env(struct draft *d, const struct about *at, const char *name, const char 
 	d->failed |= str_failed(&l->value);
 out:
 	str_free(&value);
+}
+
+bool
+draft_is_assigned(const struct draft_app *app, const char *name)
+{
+	const struct line *l = app ? find_line(app->env, app->env_len, name) : NULL;
+
+	return l && l->is_assigned;
+}
+
+void
+draft_env(struct draft *d, const struct about *at, const char *name, const char *text)
+{
+	if (!draft_is_assigned(at->app, name))
+		set_variable(d, at, name, text, false);
+}
+
+void
+draft_assign(struct draft *d, const struct about *at, const char *name, const char *text)
+{
+	set_variable(d, at, name, text, true);
 }
 
 /* --- apps ---------------------------------------------------------------------------------- */

@@ -93,6 +93,9 @@ bool draft_listen(struct draft *d, const struct about *at, const char *from, con
 const char *draft_get_env(const struct draft_app *app, const char *name);
 /* Replaces a variable of that name. text may have holes. */
 void draft_env(struct draft *d, const struct about *at, const char *name, const char *text);
+/* Like draft_env(), for NAME=VALUE in a command. That is applied last, so draft_env() cannot replace it. */
+void draft_assign(struct draft *d, const struct about *at, const char *name, const char *text);
+bool draft_is_assigned(const struct draft_app *app, const char *name);
 /* A comment above the section, of what is worth knowing but no loss. */
 void draft_remark(struct draft *d, struct draft_app *app, const char *text);
 void draft_note(struct draft *d, const struct about *at, const char *remedy, const char *fmt, ...)
@@ -106,6 +109,8 @@ bool draft_has_source(const struct draft_app *app, const char *text);
 /* Holes: the slot's number; ${name} (or ${name:-default}) of the master's environment. */
 void draft_add_slot(struct str *text);
 void draft_add_variable(struct str *text, const char *name, const char *fallback);
+/* If text begins with a variable's hole, sets ret_name and returns the hole's length. Otherwise returns 0. */
+size_t draft_parse_variable(const char *text, struct str *ret_name);
 /* Whether foreign text can be used: UTF-8 without controls but tab and line break. */
 bool draft_is_text(const char *text, size_t len);
 /* Returns true if text can be a word or the value of a variable: UTF-8 without NUL and the marks of

@@ -42,7 +42,16 @@ struct world {
 	char *const *inheritable; /* the caller's NAME=VALUE entries that an app may get */
 	/* The user who imports lacks the right to intercept system calls of a program without no_new_privs. */
 	bool is_restricted;
+	/* Returns true if a master would run as root, and could intercept bind(). */
+	bool (*can_intercept_as_root)(void *arg);
 	bool has_landlock; /* the kernel can enforce sandbox = yes */
+};
+
+/* Whether a wrapper such as npm stays in the command, or is replaced by the program that it starts. */
+enum keep_wrapper {
+	KEEP_NEVER,
+	KEEP_UNLESS_NODE, /* a Node.js program has to become a cluster worker */
+	KEEP_ALWAYS,
 };
 
 struct import {
@@ -54,6 +63,8 @@ struct import {
 	 * contain secrets, and needs no notes about the conversion itself. */
 	bool is_direct;
 	bool is_foreground; /* it runs under `brood run`, whose output may be a container's only log */
+	bool wants_cluster; /* a --set option needs Node.js to be a cluster worker */
+	const char *shell; /* runs the lines that need one; NULL: sh */
 	const char *environment; /* pm2: --env, or NULL */
 	/* pm2: the text of a file that node evaluated, or NULL. If a value is the same as in the
 	 * environment and is not in this text, the file took it from the environment, and the
@@ -61,10 +72,11 @@ struct import {
 	const char *source;
 	/* pm2: what that file did while it ran, or NULL. "files" lists the absolute paths that it
 	 * read, "variables" maps the names that it set in its environment to their values, and "unset"
-	 * lists the variables that it looked up and did not find. */
+	 * lists the variables that it looked up and did not find. "argv" is true if it read process.argv. */
 	json_t *loaded;
 	/* pm2: the app at hand may have several instances, which must be able to share a port. */
 	bool has_instances;
+	enum keep_wrapper keep_wrapper; /* of the app at hand */
 };
 
 /* 0; -EINVAL with the reason, "FILE:LINE:COLUMN: text" where the place is known; -ENOMEM. */
@@ -89,6 +101,9 @@ char *import_path(const char *directory, const char *path);
 
 struct program {
 	bool is_node;
+	bool is_node_tool; /* a Node.js script in PATH, which only the master treats as one */
+	bool has_wrapper; /* the file starts it through one, such as npm */
+	bool keeps_wrapper; /* and so does the result */
 	bool shell; /* a shell stands before it */
 	char name[48]; /* base name of what runs, cut */
 };
@@ -118,6 +133,10 @@ bool import_is_standard_stream(const char *path);
  * is_restricted, a program that may bind a port of its own gets "yes": a master without rights can give it
  * the port of the old process only in this way. Comes after the keys take and handover. */
 void import_privileges(struct import *im, struct draft_app *app, bool is_restricted);
+
+/* Returns true if brood can hold the port of a Node.js primary that runs as user, which is "" for the
+ * master's own. That may require no_new_privs, which would cost any user but root sudo and ping. */
+bool import_can_hold_port(const struct import *im, const char *user);
 
 /* Writes handover = auto: in a reload, a job ends before the next one starts, as under the other
  * supervisor, but a server serves until the new one is ready. */

@@ -24,7 +24,8 @@
 /* The value is written to descriptor 3, so that what the file prints is not in it. With it goes what
  * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). The lookup
  * of an unset variable reaches the prototype of process.env. It counts only in the project's own code,
- * because Node.js and libraries look up many. */
+ * because Node.js and libraries look up many. With --env, process.argv has the layout that it has under
+ * PM2. An undefined value in env_NAME becomes null, because JSON would drop it. */
 #define PUT                                                                                  \
 	"const fs = require('fs'), file = process.argv[1];"                                  \
 	"const inherited = { ...process.env }, files = new Set();"                           \
@@ -53,13 +54,25 @@
 	"    return base[name];"                                                             \
 	"  },"                                                                               \
 	"}));"                                                                               \
+	"let argv = process.argv, readsArgv = false;"                                        \
+	"if (argv.length > 2) argv.splice(2, 0, 'start', file);"                             \
+	"Object.defineProperty(process, 'argv', {"                                           \
+	"  get() { readsArgv = true; return argv; },"                                        \
+	"  set(x) { argv = x; },"                                                            \
+	"});"                                                                                \
+	"const toData = (k, x) => {"                                                         \
+	"  if (k.startsWith('env_') && x && x.constructor === Object)"                       \
+	"    return Object.fromEntries(Object.entries(x).map(([n, y = null]) => [n, y]));"   \
+	"  return typeof x === 'bigint' ? String(x) : x;"                                    \
+	"};"                                                                                 \
 	"const put = (v) => {"                                                               \
 	"  if (v && v.default && !v.apps) v = v.default;"                                    \
-	"  const data = JSON.stringify(v, (k, x) => typeof x === 'bigint' ? String(x) : x);" \
+	"  const data = JSON.stringify(v, toData);"                                          \
 	"  if (data === undefined) throw new Error('it exports nothing that is data');"      \
 	"  const variables = Object.fromEntries("                                            \
 	"    Object.entries(process.env).filter(([k, x]) => inherited[k] !== x));"           \
-	"  const loaded = { files: [...files], variables, unset: [...unset] };"              \
+	"  const loaded = {"                                                                 \
+	"    files: [...files], variables, unset: [...unset], argv: readsArgv };"            \
 	"  const text = `[${data}, ${JSON.stringify(loaded)}]`;"                             \
 	"  const b = Buffer.from(text);"                                                     \
 	"  for (let i = 0; i < b.length;) i += fs.writeSync(3, b, i);"                       \
@@ -157,10 +170,11 @@ explain(const struct str *complaint, const char *path, bool yaml, int code, stru
 }
 
 int
-import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
-    json_t **ret_loaded, struct failure *f)
+import_ask_node(const char *path, bool yaml, const char *environment, uint64_t deadline_us,
+    json_t **ret, json_t **ret_loaded, struct failure *f)
 {
-	const char *argv[] = {"node", "-e", yaml ? read_yaml : read_module, path, NULL};
+	const char *argv[] = {"node", "-e", yaml ? read_yaml : read_module, path,
+	    environment ? "--env" : NULL, environment, NULL};
 	struct str result = {0}, complaint = {0};
 	const struct capture node = {
 	    .run = exec_node,

@@ -12,8 +12,9 @@
 
 /* Has node evaluate the file (absolute path): a module, or with yaml a text that its package
  * js-yaml reads; at the deadline it is killed. 0: *ret is a new reference. -1 with f.
- * *ret_loaded is a new reference for `loaded` of struct import, or NULL. */
-int import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
-    json_t **ret_loaded, struct failure *f);
+ * *ret_loaded is a new reference for `loaded` of struct import, or NULL. environment is
+ * the --env that the file finds in process.argv, or NULL. */
+int import_ask_node(const char *path, bool yaml, const char *environment, uint64_t deadline_us,
+    json_t **ret, json_t **ret_loaded, struct failure *f);
 
 #endif

@@ -20,6 +20,7 @@
 #include "lib/util/cwd.h"
 #include "lib/format/dotenv.h"
 #include "lib/proto/foreign.h"
+#include "lib/spawn/trap.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -135,6 +136,13 @@ is_restricted(void)
 	return geteuid() != 0 || prctl(PR_CAPBSET_READ, CAP_SYS_ADMIN) != 1;
 }
 
+static bool
+world_can_intercept_as_root(void *arg)
+{
+	(void)arg;
+	return geteuid() == 0 && trap_check(is_restricted(), false) == 0;
+}
+
 /* --- reading ------------------------------------------------------------------------------- */
 
 /* Units are looked for from the current directory on. */
@@ -214,7 +222,7 @@ refuse(const struct importfile *j, int r, const struct err *e)
 }
 
 static int
-evaluate_pm2(struct importfile *j)
+evaluate_pm2(struct importfile *j, const char *environment)
 {
 	bool yaml = ends_in(j->file, ".yaml") || ends_in(j->file, ".yml");
 	struct failure f = {0};
@@ -223,8 +231,8 @@ evaluate_pm2(struct importfile *j)
 
 	if (yaml || ends_in(j->file, ".js") || ends_in(j->file, ".cjs") ||
 	    ends_in(j->file, ".mjs")) {
-		r = import_ask_node(
-		    j->path, yaml, cli_deadline_us(j->cli, NODE_MS), &j->root, &j->loaded, &f);
+		r = import_ask_node(j->path, yaml, environment, cli_deadline_us(j->cli, NODE_MS),
+		    &j->root, &j->loaded, &f);
 		return r < 0 ? cli_fail_done(j->cli, &f) : CLI_OK;
 	}
 	r = import_literal(j->file, str_text(&j->text), j->text.len, &j->root, &e);
@@ -240,7 +248,19 @@ importfile_read(struct importfile *j)
 		return code;
 	if (code == CLI_OK && j->format != FORMAT_SYSTEMD)
 		code = read_text(j, &j->text);
-	return code == CLI_OK && j->format == FORMAT_PM2 ? evaluate_pm2(j) : code;
+	return code == CLI_OK && j->format == FORMAT_PM2 ? evaluate_pm2(j, j->cli->environment) : code;
+}
+
+int
+importfile_evaluate_for(struct importfile *j, const char *environment)
+{
+	if (!json_is_true(json_object_get(j->loaded, "argv")) ||
+	    (j->evaluated_for && strcmp(j->evaluated_for, environment) == 0))
+		return CLI_OK;
+	json_decref(j->root);
+	json_decref(j->loaded);
+	j->evaluated_for = environment;
+	return evaluate_pm2(j, environment);
 }
 
 void
@@ -294,6 +314,17 @@ translate_file(const struct importfile *j, struct import *im)
 	return r < 0 ? refuse(j, r, &e) : CLI_OK;
 }
 
+static bool
+wants_cluster(const struct cli *cli)
+{
+	static const char *const settings[] = {"take=node", "take=auto", "take=", NULL};
+
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (word_is(cli->set.items[i], settings))
+			return true;
+	return false;
+}
+
 int
 importfile_translate(const struct importfile *j, const char *environment, struct draft *ret)
 {
@@ -305,6 +336,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .variable = world_variable,
 	    .glob = world_glob,
 	    .host = host,
+	    .can_intercept_as_root = world_can_intercept_as_root,
 	    .has_landlock = landlock_abi() >= LANDLOCK_ABI_SCOPES,
 	    .is_restricted = is_restricted()};
 	struct import im = {.world = &world,
@@ -312,6 +344,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .file_directory = j->directory,
 	    .is_direct = j->is_direct,
 	    .is_foreground = j->is_direct && j->cli->verb->file == FILE_RUNS,
+	    .wants_cluster = wants_cluster(j->cli),
 	    .environment = environment,
 	    .source = j->loaded ? str_text(&j->text) : NULL,
 	    .loaded = j->loaded};

@@ -33,11 +33,15 @@ struct importfile {
 	char *path, *directory, *cwd; /* absolute */
 	struct str text;
 	json_t *root, *loaded; /* pm2: the file's value, and `loaded` of struct import */
+	const char *evaluated_for; /* the last argument of importfile_evaluate_for(), or NULL */
 };
 
 /* Reads the file, and evaluates it if it is code. Returns the exit code, after explaining an error. Call
  * importfile_done() in either case. */
 int importfile_read(struct importfile *j);
+/* Evaluates an ecosystem file again if its value may depend on --env. Borrows environment. Returns as
+ * importfile_read(). */
+int importfile_evaluate_for(struct importfile *j, const char *environment);
 void importfile_done(struct importfile *j);
 /* Translates what was read, with PM2's --env or NULL. May be called repeatedly. Returns as
  * importfile_read(). Call draft_done() in either case, before importfile_done(). */

@@ -260,6 +260,7 @@ import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 	if (!pm2_is_true(apps))
 		apps = root;
 	shared.outside = outside;
+	im->shell = import_in_path(im, "bash") != PATH_NONE ? "bash" : NULL;
 	if (im->environment)
 		shared.deploy_env = json_object_get(
 		    json_object_get(json_object_get(root, "deploy"), im->environment), "env");

@@ -42,8 +42,10 @@ struct pm2 {
 	struct about at;
 	char *directory;
 	struct str from; /* of the key at hand */
-	bool cluster, is_node; /* is_node: after wrappers were resolved */
+	struct program program;
+	bool cluster;
 	bool runs_node; /* the interpreter is node */
+	bool is_script; /* PM2 would load it into a Node.js process of its own, and not behind a wrapper */
 	long instances; /* 0: auto; below: auto less so many */
 	long long min_uptime_ms;
 	bool failed_script;

@@ -12,6 +12,8 @@ pm2_get_variable(const struct pm2 *p, const char *name)
 {
 	const json_t *const layers[] = {p->chosen_env, pm2_get(p, "env"), p->deploy_env};
 
+	if (json_is_null(json_object_get(p->chosen_env, name)))
+		return NULL;
 	for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++)
 		if (pm2_is_given(json_object_get(layers[i], name)))
 			return json_object_get(layers[i], name);
@@ -97,7 +99,7 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 	}
 	json_object_foreach((json_t *)object, name, v)
 	{
-		if (v != pm2_get_variable(p, name))
+		if (v != pm2_get_variable(p, name) || draft_is_assigned(p->at.app, name))
 			continue;
 		str_reset(&text);
 		str_add(&text, "");

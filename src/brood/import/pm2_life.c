@@ -64,12 +64,15 @@ pm2_add_ready(struct pm2 *p)
 	bool waits = pm2_is_true(pm2_get(p, "wait_ready"));
 	char buf[32];
 
-	if (waits && (p->is_node || p->cluster))
+	if (waits && (p->program.is_node || p->cluster))
 		KEY(p, pm2_from(p, "wait_ready", NULL, NULL), "ready", "channel");
 	else if (waits)
 		NOTE(p, "wait_ready", "see ready in brood.conf(5): notify or fd:N",
 		    "process.send() requires Node.js; this app counts as ready once it has been "
 		    "running briefly");
+	/* PM2 does not wait for min_uptime, and a deploy script would time out. */
+	if (!draft_has_key(p->at.app, "ready") && p->im->is_direct && p->min_uptime_ms > READY_MS)
+		KEY(p, pm2_from(p, "min_uptime", NULL, NULL), "ready", "auto");
 	/* PM2's default of one second would pass a release that is still loading. */
 	if (!draft_has_key(p->at.app, "ready") && !p->cluster &&
 	    pm2_is_given(pm2_get(p, "min_uptime"))) {
@@ -82,7 +85,26 @@ pm2_add_ready(struct pm2 *p)
 		if (p->min_uptime_ms >= READY_MS)
 			pm2_add_duration(p, source, "ready_timeout", p->min_uptime_ms + READY_MS);
 	}
-	add_listen_timeout(p, waits && (p->is_node || p->cluster));
+	add_listen_timeout(p, waits && (p->program.is_node || p->cluster));
+}
+
+/* PM2 takes these defaults from its own environment. */
+static void
+add_stop_defaults(struct pm2 *p)
+{
+	const char *timeout = import_variable(p->im, "PM2_KILL_TIMEOUT");
+	const char *name = import_variable(p->im, "PM2_KILL_SIGNAL");
+	uint64_t ms;
+	char buf[16];
+
+	if (timeout && units_parse_uint(timeout, PM2_DAY_MS, &ms) == 0)
+		pm2_add_duration(p, NULL, "stop_timeout", (long long)ms);
+	else if (timeout && *timeout)
+		NOTE(p, "PM2_KILL_TIMEOUT", NULL, "was skipped: expected up to a day in milliseconds");
+	if (name && signal_from_string(name) > 0)
+		KEY(p, NULL, "stop_signal", "%s", signal_to_string(signal_from_string(name), buf));
+	else if (name && *name)
+		NOTE(p, "PM2_KILL_SIGNAL", NULL, "was skipped: expected a signal such as SIGTERM");
 }
 
 void
@@ -90,11 +112,13 @@ pm2_add_stop(struct pm2 *p)
 {
 	long long ms;
 
+	if (p->im->is_direct)
+		add_stop_defaults(p);
 	if (pm2_get_number(p, "kill_timeout", &ms) && ms > 0)
 		pm2_add_duration(p, pm2_from(p, "kill_timeout", NULL, NULL), "stop_timeout", ms);
-	else if (!p->cluster) /* its port is closed all that time */
+	else if (!p->cluster && !draft_has_key(p->at.app, "stop_timeout")) /* its port is closed */
 		pm2_add_duration(p, "kill_timeout: 1600 is PM2's default", "stop_timeout", KILL_MS);
-	if (pm2_is_true(pm2_get(p, "shutdown_with_message")) && !p->is_node && !p->cluster)
+	if (pm2_is_true(pm2_get(p, "shutdown_with_message")) && !p->program.is_node && !p->cluster)
 		NOTE(p, "shutdown_with_message", "handle SIGINT, or read the channel",
 		    "messages require Node.js; this app gets only the signal");
 	if (!pm2_is_given(pm2_get(p, "treekill")) || pm2_is_true(pm2_get(p, "treekill")))

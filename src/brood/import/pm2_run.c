@@ -188,24 +188,52 @@ read_instances(struct pm2 *p)
 	p->instances = (long)n;
 }
 
+/* Returns true if the keys select cluster mode, provided that the program is a Node.js script. */
+static bool
+asks_for_cluster(const struct pm2 *p)
+{
+	const char *mode = json_string_value(pm2_get(p, "exec_mode"));
+
+	if (pm2_is_true(pm2_get(p, "execute_command")))
+		return false;
+	if (mode && *mode)
+		return strncasecmp(mode, "cluster", 7) == 0;
+	return pm2_is_given(pm2_get(p, "instances")) && p->instances >= -1;
+}
+
+static bool
+uses_messages(const struct pm2 *p)
+{
+	return pm2_is_true(pm2_get(p, "wait_ready")) ||
+	       pm2_is_true(pm2_get(p, "shutdown_with_message"));
+}
+
+/* npm does not pass messages on. */
+static enum keep_wrapper
+choose_wrapper(const struct pm2 *p)
+{
+	if (!p->im->is_direct || p->im->wants_cluster || p->instances != 1)
+		return KEEP_NEVER;
+	return asks_for_cluster(p) || uses_messages(p) ? KEEP_UNLESS_NODE : KEEP_ALWAYS;
+}
+
 void
 pm2_add_command(struct pm2 *p, const char *script)
 {
 	struct about at = pm2_about(p, "script");
 	const char *interpreter;
 	struct words w = {0};
-	struct program program;
 
 	read_instances(p);
 	p->im->has_instances = p->instances != 1;
+	p->im->keep_wrapper = choose_wrapper(p);
 	/* "my app/server.js" is a path if there is such a file. */
 	if (strchr(script, ' ') && script_kind(p, script) == PATH_NONE) {
 		/* PM2 gives these to bash -c, and forgets args. */
 		p->failed_script = import_shell_line(p->im, &at, pm2_from(p, "script", NULL, NULL),
-		                       &p->directory, script, &program) < 0;
-		p->is_node = program.is_node;
+		                       &p->directory, script, &p->program) < 0;
 		/* A program of Node's without a shell before it can share its port. */
-		p->cluster = p->runs_node = program.is_node && !program.shell;
+		p->cluster = p->runs_node = p->program.is_node && !p->program.shell;
 		return;
 	}
 	if (follow_is_wrapper(script)) {
@@ -223,10 +251,10 @@ pm2_add_command(struct pm2 *p, const char *script)
 		p->cluster = p->runs_node || ends_in(interpreter, "bun");
 	}
 	import_command(p->im, &at, pm2_from(p, "exec_interpreter", "script", "args"), p->directory,
-	    &w, &program);
-	p->is_node = program.is_node;
+	    &w, &p->program);
+	p->is_script = p->program.is_node && !p->program.has_wrapper && p->runs_node;
 	if (follow_is_wrapper(script)) /* it was Node, and may not be there any more */
-		p->cluster = p->runs_node = p->is_node;
+		p->cluster = p->runs_node = p->program.is_node;
 	words_free(&w);
 }
 
@@ -252,10 +280,8 @@ pm2_read_mode(struct pm2 *p)
 		if (!can)
 			NOTE(p, "exec_mode", "no action needed; workers = N starts N copies",
 			    "PM2's cluster mode is only for Node.js scripts, and this is not one");
-	} else if (mode)
-		p->cluster = false;
-	else
-		p->cluster = can && pm2_is_given(pm2_get(p, "instances")) && p->instances >= -1;
+	}
+	p->cluster = can && asks_for_cluster(p);
 }
 
 void
@@ -271,12 +297,42 @@ pm2_add_workers(struct pm2 *p)
 		KEY(p, source, "workers", "auto%ld", p->instances);
 }
 
+static bool
+can_hold_port(struct pm2 *p)
+{
+	struct str user = {0};
+	bool can;
+
+	if (pm2_is_given(pm2_get(p, "uid")))
+		pm2_add_scalar(&user, pm2_get(p, "uid"));
+	can = import_can_hold_port(p->im, str_text(&user));
+	p->im->draft.failed |= str_failed(&user);
+	str_free(&user);
+	return can;
+}
+
+/* Returns true if a fork-mode app gets node_primary. Only a cluster worker gets the "shutdown" message. */
+static bool
+expects_primary(struct pm2 *p)
+{
+	const struct program *program = &p->program;
+	bool may_leave_cluster = p->instances == 1 && !program->has_wrapper &&
+	                         !pm2_is_true(pm2_get(p, "shutdown_with_message"));
+
+	if (!p->im->is_direct || p->im->wants_cluster)
+		return false;
+	if (program->is_node_tool)
+		return may_leave_cluster && !asks_for_cluster(p) && can_hold_port(p);
+	return program->is_node ? may_leave_cluster || !uses_messages(p) : program->keeps_wrapper;
+}
+
 void
 pm2_add_mode(struct pm2 *p)
 {
-	bool talks = pm2_is_true(pm2_get(p, "wait_ready")) ||
-	             pm2_is_true(pm2_get(p, "shutdown_with_message"));
+	bool is_intercepted = false;
 
+	if (p->im->is_direct && p->is_script)
+		KEY(p, NULL, "node_log_rejections", "yes");
 	if (p->cluster) {
 		KEY(p, "cluster mode: the app gets its socket from brood, as it did from PM2",
 		    "take", "node");
@@ -286,9 +342,15 @@ pm2_add_mode(struct pm2 *p)
 			    "drop connections");
 		return;
 	}
-	if (p->is_node && talks)
+	if (p->im->is_direct)
+		KEY(p, NULL, "stdin", "open");
+	if (expects_primary(p)) {
+		KEY(p, NULL, "node_primary", "yes");
+		is_intercepted = uses_messages(p) && can_hold_port(p);
+	}
+	if (p->program.is_node && uses_messages(p) && !is_intercepted)
 		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
-	else if (p->is_node)
+	else if (p->program.is_node && !is_intercepted)
 		KEY(p,
 		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
 		    "node`, unless the app forks its own cluster",

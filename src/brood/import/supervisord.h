@@ -43,6 +43,7 @@ struct sup {
 	struct about at;
 	struct expansions x;
 	bool fcgi, is_node;
+	long priority; /* its group's, if it is in one */
 	bool no_slot; /* process_num is used in a way that a slot cannot stand for */
 	bool quiet; /* it is looked at once more, and noted then */
 	struct str from;
@@ -73,6 +74,8 @@ const char *sup_from(struct sup *s, const char *a, const char *b, const char *c)
 void sup_copy_text(struct sup *s, const char *key, const char *ours);
 /* An absolute path of one in a file of supervisord's. mem_alloc; NULL without memory. */
 char *sup_full_path(struct sup *s, const char *key, const char *path);
+/* Like sup_get() for the key `command`, but ready to be split into words. */
+void sup_get_command(struct sup *s, struct str *out);
 /* The key `environment`, appended. */
 void sup_read_environment(struct sup *s, struct words *names, struct words *values);
 

@@ -25,6 +25,12 @@ sup_log_target(struct sup *s, const char *key, struct str *path)
 	bool slot = s->x.slot;
 	bool found;
 
+	/* A variable that names a stream must not become a reference to a file. */
+	s->quiet = true;
+	found = s->im->is_direct && sup_get_literal(s, key, path);
+	s->quiet = false;
+	if (found && import_is_standard_stream(path->data))
+		return LOG_STANDARD;
 	/* There is one file for all workers. */
 	s->x.slot = false;
 	found = sup_get(s, key, path);

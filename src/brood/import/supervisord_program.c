@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
@@ -21,6 +22,26 @@
 
 /* --- the keys of a program ----------------------------------------------------------------- */
 
+/* A single copy runs as written, unless brood could then no longer hold the port of a Node.js program. */
+static enum keep_wrapper
+choose_wrapper(struct sup *s)
+{
+	const struct ini_section *own = s->section;
+	struct str user = {0};
+	bool is_held;
+
+	if (!s->im->is_direct || s->im->wants_cluster || s->fcgi || s->x.numprocs != 1)
+		return KEEP_NEVER;
+	if (!sup_has(s, "user"))
+		s->section = ini_find(&s->ini, "supervisord");
+	if (s->section)
+		(void)sup_get_literal(s, "user", &user);
+	s->section = own;
+	is_held = import_can_hold_port(s->im, str_text(&user));
+	str_free(&user);
+	return is_held ? KEEP_ALWAYS : KEEP_UNLESS_NODE;
+}
+
 static void
 add_command(struct sup *s)
 {
@@ -29,7 +50,10 @@ add_command(struct sup *s)
 	struct words w = {0};
 	struct str text = {0};
 
-	(void)sup_get(s, "command", &text);
+	s->im->keep_wrapper = choose_wrapper(s);
+	if (s->im->is_direct && !s->fcgi)
+		KEY(s, NULL, "stdin", "open");
+	sup_get_command(s, &text);
 	if (sup_option(s, "command")->cut)
 		NOTE(s, "command", "put the full command in the line below",
 		    "was truncated at a quoted \";\" or \"#\", as in supervisord");
@@ -50,6 +74,10 @@ add_command(struct sup *s)
 		import_command(s->im, &at, sup_from(s, "command", NULL, NULL),
 		    directory ? directory : s->im->directory, &w, &program);
 		s->is_node = program.is_node;
+		if (s->im->keep_wrapper != KEEP_NEVER &&
+		    (program.is_node || program.keeps_wrapper ||
+		        (program.is_node_tool && s->im->keep_wrapper == KEEP_ALWAYS)))
+			KEY(s, NULL, "node_primary", "yes");
 		mem_free(directory);
 	}
 	words_free(&w);
@@ -90,7 +118,7 @@ add_workers(struct sup *s, bool split)
 		KEY(s, *source ? source : fallback, "workers", "%ld", s->x.numprocs);
 	if (!sup_get_bool(s, "autostart", true))
 		KEY(s, sup_from(s, "autostart", NULL, NULL), "autostart", "no");
-	if (s->is_node)
+	if (s->is_node && s->im->keep_wrapper != KEEP_ALWAYS)
 		KEY(s, "Node.js app: listen() gets its socket from brood", "take", "node");
 	if (s->fcgi || s->is_node)
 		return;
@@ -109,6 +137,8 @@ add_ready(struct sup *s)
 	 * not done when it has run for some time: an app with `after` would not wait for its end. */
 	if (!is_job && sup_has(s, "startsecs"))
 		KEY(s, source, "ready", "uptime:%lds", secs);
+	else if (!is_job && s->im->is_direct)
+		KEY(s, NULL, "clean_exit_after", "%lds", secs);
 	if (secs >= READY_S)
 		KEY(s, source, "ready_timeout", "%lds", secs + READY_S);
 	/* supervisord retries forever if each attempt outlasts startsecs, as one that waits for a database does. Under a
@@ -195,6 +225,10 @@ add_stop(struct sup *s)
 		KEY(s, "stopwaitsecs=10 is supervisord's default", "stop_timeout", "10s");
 	if (sup_get_bool(s, "stopasgroup", false))
 		KEY(s, sup_from(s, "stopasgroup", NULL, NULL), "stop_group", "yes");
+	if (s->im->is_direct) {
+		KEY(s, NULL, "shutdown_priority", "%ld", MAX(-INT_MAX, MIN(s->priority, INT_MAX)));
+		KEY(s, NULL, "shutdown_wait", "%s", sup_has(s, "stopwaitsecs") ? "yes" : "no");
+	}
 	str_free(&text);
 }
 
@@ -478,6 +512,7 @@ take_program(struct sup *s, const struct ranked *program)
 	s->section = section;
 	s->fcgi = section->name[0] == 'f';
 	s->is_node = false;
+	s->priority = program->rank[0];
 	s->at = (struct about){.file = section->file, .line = section->line, .name = name};
 	s->x = (struct expansions){.section = section, .program = name, .group = program->group};
 	if (!sup_has(s, "command")) {

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "lib/util/mem.h"
+#include "brood/import/splitwords.h"
 #include "brood/import/supervisord.h"
 
 /* --- % formats ----------------------------------------------------------------------------- */
@@ -322,6 +323,74 @@ sup_full_path(struct sup *s, const char *key, const char *path)
 	return *path == '\002' ? mem_strdup(path) : import_path(s->im->directory, path);
 }
 
+/* --- variables that stand for more or less than a word ------------------------------------- */
+
+#define BLANKS " \t\r\n"
+
+static bool
+ends_outside_quotes(const char *text)
+{
+	struct words w = {0};
+	int r = words_split_shlex(text, &w);
+
+	words_free(&w);
+	return r == 0;
+}
+
+/* Replaces the unquoted variables in text by their values if must_expand() says so. The others stay references,
+ * because brood masks those in its messages. */
+static void
+expand_unquoted(struct sup *s, struct str *text,
+    bool (*must_expand)(const struct str *before, const char *value))
+{
+	struct str out = {0}, name = {0};
+
+	if (!s->im->is_direct)
+		return;
+	for (const char *at = str_text(text); *at;) {
+		size_t len = draft_parse_variable(at, &name);
+		const char *value = len > 0 ? import_variable(s->im, str_text(&name)) : NULL;
+
+		value = value ? value : "";
+		if (len > 0 && draft_is_value(value, strlen(value)) && must_expand(&out, value) &&
+		    ends_outside_quotes(str_text(&out))) {
+			str_add(&out, value);
+			at += len;
+		} else {
+			str_add_char(&out, *at++);
+		}
+		s->im->draft.failed |= str_failed(&out) || str_failed(&name);
+	}
+	str_free(&name);
+	str_free(text);
+	*text = out;
+}
+
+static bool
+is_not_one_word(const struct str *before, const char *value)
+{
+	(void)before;
+	return !*value || strpbrk(value, BLANKS);
+}
+
+static bool
+begins_assignment(const struct str *before, const char *value)
+{
+	size_t len = before->len;
+
+	(void)value;
+	while (len > 0 && strchr(BLANKS, before->data[len - 1]))
+		len--;
+	return len == 0 || before->data[len - 1] == ',';
+}
+
+void
+sup_get_command(struct sup *s, struct str *out)
+{
+	(void)sup_get(s, "command", out);
+	expand_unquoted(s, out, is_not_one_word);
+}
+
 /* --- environments -------------------------------------------------------------------------- */
 
 static bool
@@ -411,7 +480,9 @@ sup_read_environment(struct sup *s, struct words *names, struct words *values)
 {
 	struct str text = {0};
 
-	if (sup_get(s, "environment", &text) && !parse_environment(str_text(&text), names, values))
+	(void)sup_get(s, "environment", &text);
+	expand_unquoted(s, &text, begins_assignment);
+	if (!parse_environment(str_text(&text), names, values))
 		NOTE(s, "environment", "use KEY=\"value\",KEY2=\"value\", and import again",
 		    "ends with invalid syntax, which supervisord would reject");
 	s->im->draft.failed |= names->failed || values->failed;

@@ -94,7 +94,7 @@ pm2_select_file(const struct pm2_call *c, const char *file, json_t *out)
 
 /* Starts or replaces the apps, unless one of their names is taken. */
 static int
-deploy_ecosystem(struct pm2_call *c, const struct ecosystem *e)
+deploy_ecosystem(struct pm2_call *c, struct ecosystem *e)
 {
 	struct words names = {0};
 	int code = CLI_OK;

@@ -77,6 +77,11 @@ filekind_guess(const char *path, const char *text, size_t len)
 	    (mentions(name, strlen(name), "ecosystem") ||
 	        (mentions(text, len, "apps") && mentions(text, len, "script"))))
 		return FILE_IS_PM2;
+	/* One app, or a list of apps. PM2 allows any quotes around a key, or none. */
+	if (word_ends(name, ".json") &&
+	    (mentions(text, len, "\"script\"") || mentions(text, len, "'script'") ||
+	        mentions(text, len, "script:") || has_line(text, len, "script ")))
+		return FILE_IS_PM2;
 	if (word_ends(name, "compose.yml") || word_ends(name, "compose.yaml") ||
 	    has_line(text, len, "services:"))
 		return FILE_IS_COMPOSE;

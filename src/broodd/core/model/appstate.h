@@ -257,7 +257,8 @@ unsigned app_count_leaving(const struct app *a);
 unsigned app_scaled_to(const struct app *a);
 /* Returns true if the app should be running, or is stopped only until its retries resume (retry.h). */
 bool app_is_meant_to_run(const struct app *a);
-/* Returns true if a wanted slot is starting a worker, or is waiting to. */
+/* Returns true if a wanted slot is starting a worker, or is waiting to. A slot whose last worker met
+ * clean_exit_after has started already. */
 bool app_has_starting_slot(const struct app *a);
 /* Returns true if the app is a job whose workers have all ended, with or without success. */
 bool app_has_ended(const struct app *a);

@@ -1,0 +1,133 @@
+# What a Node.js program gets from a PM2 or supervisord file that is run directly.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need node
+	unset NODE_OPTIONS NODE_PATH
+	mkdir "$T/shop"
+	cd "$T/shop" || return
+	cat > server.js << END
+process.on('SIGHUP', async () => { throw new Error('no mail'); });
+const facts = {...process.env, primary: require('cluster').isPrimary, args: process.argv.slice(2)};
+require('http').createServer((request, response) => {
+	response.statusCode = request.url === '/cart' ? 500 : 200;
+	response.end(String(facts[request.url.slice(1)]));
+}).listen($PORT, '127.0.0.1', () => process.send && process.send('ready'));
+END
+}
+
+teardown() {
+	brood shutdown --all
+	common_teardown
+}
+
+# app FIELDS: writes an ecosystem file for the app "web"
+app() {
+	echo "module.exports = {apps: [{name: 'web', script: 'server.js', $1}]};" > ecosystem.config.js
+}
+
+deploy() {
+	brood reload ecosystem.config.js --timeout 5m "$@"
+}
+
+# fact_is NAME VALUE
+fact_is() {
+	retry_until 30 answers && [ "$(get "/$1" | tail -n 1)" = "$2" ]
+}
+
+# prints TEXT COMMAND...
+prints() {
+	[[ $("${@:2}" 2>&1) == *"$1"* ]]
+}
+
+@test "the file sees a remembered --env, and an undefined value hides the one in env" {
+	app "script: process.argv[5] === 'live' ? 'server.js' : 'missing.js',
+		env: {DB: 'scratch'}, env_live: {DB: undefined}"
+	deploy --env live
+	run -0 deploy
+	[[ $output != *missing.js* ]]
+	fact_is DB undefined
+}
+
+@test "a line runs in bash, and npm stays npm" {
+	need npm
+	echo 'export DB=live' > settings
+	app "script: 'source ./settings; node server.js {a,b}'"
+	deploy
+	fact_is DB live
+	fact_is args a,b
+	echo '{"version": "1.2.3", "scripts": {"start": "node server.js"}}' > package.json
+	app "script: 'npm', args: 'start', env: {npm_config_update_notifier: false}"
+	deploy
+	fact_is npm_package_version 1.2.3
+}
+
+@test "a reload switches between cluster and fork mode, and why sees a fork-mode app" {
+	app "instances: 2"
+	deploy
+	echo 'throw new Error("bad")' > bad.js
+	app "script: 'bad.js'"
+	run -1 deploy
+	fact_is primary false
+	app ""
+	deploy
+	fact_is primary true
+	fact_is NODE_OPTIONS undefined
+	fact_is BROOD_NODE_FEATURES undefined
+	for _ in {1..30}; do
+		get /cart > /dev/null || true
+	done
+	retry_until 30 prints /cart brood why web
+	app "instances: 2"
+	deploy
+	fact_is primary false
+}
+
+@test "a rejection is fatal until the first client, which a health check is not" {
+	app "instances: 1"
+	deploy --set ready=http:/
+	pid=$(brood pid web)
+	kill -HUP "$pid"
+	retry_until 30 ended "$pid"
+	retry_until 30 answers
+	pid=$(brood pid web)
+	kill -HUP "$pid"
+	retry_until 30 prints 'Unhandled rejection: Error: no mail' brood logs web --nostream
+	answers
+	[ "$(brood pid web)" = "$pid" ]
+
+	app "instances: 1, node_args: '--unhandled-rejections=throw'"
+	brood delete web
+	deploy
+	answers
+	pid=$(brood pid web)
+	kill -HUP "$pid"
+	retry_until 30 ended "$pid"
+}
+
+@test "with wait_ready, root runs the primary and keeps its port" {
+	need_root
+	app "instances: 1"
+	deploy
+	app "wait_ready: true"
+	deploy
+	fact_is primary true
+	run -0 brood stop web
+	[[ $output == *":$PORT will wait"* ]]
+}
+
+@test "a program that stays a worker is warned only if it uses the cluster module" {
+	brood start -a web -n 1 --set take=node --set node_primary=yes -- node server.js
+	fact_is primary false
+	retry_until 30 prints 'uses the cluster module' brood logs web --nostream
+	echo "require('net').createServer().listen(0, '127.0.0.1', () => console.error('is up'))" > plain.js
+	brood start -a plain -n 1 --set take=node --set node_primary=yes -- node plain.js
+	retry_until 30 prints 'is up' brood logs plain --nostream
+	run ! prints 'uses the cluster module' brood logs plain --nostream
+}
+
+@test "the preload script has no operator that Node.js 12 cannot parse" {
+	run -1 grep -E '\?[.?]|(\|\||&&)=' "$BATS_TEST_DIRNAME/../../src/broodd/compat/preload.cjs"
+}
