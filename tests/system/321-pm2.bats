@@ -50,13 +50,13 @@ has_logged() {
 }
 
 enabled() {
-	brood ls --json | jq -r '.apps[] | select(.boot) | .name' | xargs
+	find "$BROOD_STATE_DIR/saved" -name '*.enabled' -printf '%f\n' | cut -d @ -f 1 | sort | xargs
 }
 
 @test "a script runs once, keeps its flags, and is found by name, id and path" {
 	run -0 pm2 -s start idle.sh --name 'My Shop' --env production -o out.log -- -i '$HOME'
 	[ -z "$output" ]
-	retry has_logged 0 'hello -i $HOME'
+	retry_until 10 has_logged 0 'hello -i $HOME'
 	lists '.name, .pid, (.pm2_env | .status, .exec_mode, .exec_interpreter, .pm_exec_path)' \
 		"My Shop $(brood pid My-Shop) online fork_mode bash $PWD/idle.sh"
 	run -1 pm2 start idle.sh -n 'My Shop'
@@ -69,7 +69,7 @@ enabled() {
 	pm2 start idle.sh -n 'My Shop'
 	cd /
 	pm2 restart 'My Shop' -- again
-	retry grep 'hello again' "$T/shop/out.log"
+	retry_until 10 grep 'hello again' "$T/shop/out.log"
 	run -1 pm2 restart 0 --name other
 	pm2 flush
 	[ ! -s "$T/shop/out.log" ]
@@ -193,8 +193,8 @@ enabled() {
 	pm2-runtime job.sh --no-autorestart > printed
 	grep -x finished printed
 	pm2-docker start job.sh --no-autorestart --no-auto-exit > printed 2>&1 3>&- &
-	retry grep -x finished printed
-	retry lists .pm2_env.status stopped
+	retry_until 10 grep -x finished printed
+	retry_until 10 lists .pm2_env.status stopped
 	pm2 kill
 	wait $!
 }
