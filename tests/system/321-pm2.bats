@@ -81,7 +81,8 @@ enabled() {
 	pid=$(pm2 pid web)
 	for line in '' serve 'deploy apps.json live' 'install pm2-logrotate-ext' 'start idle.sh -f' stop \
 		'start idle.sh --namespace x' 'start idle.sh --name' 'start missing.js' 'restart web --bogus' \
-		'restart web -i 2' 'reload apps.json --uid nobody' 'kill web' 'describe absent' 'delete 7'; do
+		'restart web -i 2' 'reload apps.json --uid nobody' 'kill web' 'describe absent' 'delete 7' \
+		'start idle.sh -i many'; do
 		# shellcheck disable=SC2086 # several words
 		run -1 brood pm2 $line
 	done
@@ -102,6 +103,9 @@ enabled() {
 	mapfile -t pids < <(pm2 pid)
 	pm2 reload 1
 	lists ".pid == ${pids[0]} or .pid == ${pids[1]} or .pid == ${pids[2]}" 'true false true'
+	pm2 stop 0 1
+	pm2 start 0
+	lists .pm2_env.status 'online online online'
 	pm2 delete 2
 	pm2 scale web +1
 	[ "$(pm2 id web)" = '[ 0, 1, 3 ]' ]

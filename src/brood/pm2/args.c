@@ -128,6 +128,9 @@ take_flag(struct pm2_args *a, const struct pm2_flag *f, const char *value, char 
 	if (value ? f->arity == ARITY_NONE : needs_value)
 		return err_set(
 		    e, -EINVAL, "--%s %s value", f->name, value ? "takes no" : "requires a");
+	if (value && f->letter == 'i' && strcmp(value, "max") != 0 &&
+	    !isdigit((unsigned char)value[*value == '-']))
+		return err_set(e, -EINVAL, "-i must be a number or max, not \"%s\"", value);
 	if (!value)
 		r = json_object_set_new(
 		    into, key, json_boolean(!f->key || !word_begins(f->name, "no-")));

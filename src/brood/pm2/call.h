@@ -1,7 +1,7 @@
 /*
  * call: one invocation of `brood pm2`, which translates PM2's command line into brood's commands.
- * Only this folder includes this header. Unless noted, a function returns an exit code, after explaining an
- * error.
+ * Only this folder includes this header. Unless noted, a function returns CLI_OK, or another value after
+ * explaining an error. Callers combine those with "|", since every failure exits with 1.
  */
 #ifndef BROOD_PM2_CALL_H
 #define BROOD_PM2_CALL_H

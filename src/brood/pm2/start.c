@@ -164,6 +164,7 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 	json_t *name = json_object_get(c->args.settings, "name");
 	int code = CLI_USAGE;
 
+	(void)json_object_del(flags, "autostart");
 	(void)json_object_set(flags, "cwd", json_object_get(env, "pm_cwd"));
 	if (!json_object_get(c->args.settings, "instances")) { /* keeps the result of `scale` */
 		(void)json_object_set(flags, "instances", json_object_get(env, "instances"));
@@ -211,6 +212,19 @@ reload_target(const struct cli *cli, struct target *t)
 	return code;
 }
 
+/* One worker cannot start without its app, or have settings of its own. Then the others are selected too. */
+static void
+add_siblings(const struct pm2_call *c, const json_t *worker, json_t *out)
+{
+	json_t *w;
+
+	if (c->cli.update_env || changes_settings(c, worker) ||
+	    strcmp(text_of(pm2_env_of(worker), "status"), "stopped") == 0)
+		for (size_t i = 0; (w = json_array_get(c->workers, i)); i++)
+			if (strcmp(text_of(w, "name"), text_of(worker, "name")) == 0)
+				(void)json_array_append(out, w);
+}
+
 static int
 replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 {
@@ -222,6 +236,8 @@ replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 		code |= pm2_is_file(*words)
 		            ? deploy_file(c, *words, NULL)
 		            : pm2_select(c, (const char *const[]){*words, NULL}, workers);
+	for (size_t i = json_array_size(workers); i > 0; i--)
+		add_siblings(c, json_array_get(workers, i - 1), workers);
 	apps = pm2_group(workers);
 	for (size_t i = 0; (app = json_array_get(apps, i)); i++)
 		if (changes_settings(c, app))

@@ -24,15 +24,16 @@ load_if_owned(const char *text, const json_t *memo, bool is_background)
 	struct conf *conf = memo ? conffile_load_source(source, NULL) : NULL;
 	const struct conf_app *app = conf && conf->apps_len > 0 ? conf->apps[0] : NULL;
 	const char *inherited = NULL;
+	json_int_t home = -1;
 
-	/* brood 0.4.0 did not record the home. */
 	for (size_t i = 0; app && i < app->env_len; i++)
 		if (strcmp(app->env[i].name, "PM2_HOME") == 0)
 			inherited = app->env[i].value;
-	if (json_object_get(memo, "home")
-	        ? number_of(memo, "home") == roster_hash_home(getenv("PM2_HOME"))
-	        : app && is_background &&
-	              roster_hash_home(inherited) == roster_hash_home(getenv("PM2_HOME")))
+	if (json_object_get(memo, "home"))
+		home = number_of(memo, "home");
+	else if (app && app->compat == COMPAT_PM2 && is_background) /* started by brood 0.4.0 */
+		home = roster_hash_home(inherited);
+	if (home == roster_hash_home(getenv("PM2_HOME")))
 		return conf;
 	conf_unref(conf);
 	return NULL;
@@ -89,20 +90,24 @@ describe_slot(const struct instance *in, const struct conf_app *conf, const json
 	json_int_t uptime_ms = number_of(worker, "uptime_ms"),
 	           generation = number_of(app, "generation");
 
-	return json_pack("{s:I, s:s, s:{s:I, s:I}, s:{ss ss ss ss so so so so so sI sI sI sb sb}}",
-	    "pid", number_of(worker, "pid"), "name", name, "monit", "memory",
-	    number_of(worker, "rss_bytes"), "cpu",
-	    uptime_ms > 0 ? 100 * number_of(worker, "cpu_ms") / uptime_ms : 0, "pm2_env", "name",
-	    name, "namespace", "default", "status", status, "exec_mode",
-	    is_cluster ? "cluster_mode" : "fork_mode", "exec_interpreter",
-	    json_shown(is_interpreted ? program : "none"), "pm_exec_path",
-	    json_shown(*script ? script : program), "pm_cwd",
-	    json_shown(conf->directory ? conf->directory : "/"), "pm_out_log_path",
-	    log_path_of(in, conf, false), "pm_err_log_path", log_path_of(in, conf, true),
-	    "pm_uptime", (json_int_t)clock_wall_ms() - uptime_ms, "restart_time",
-	    number_of(slot, "restarts") + (generation > 0 ? generation - 1 : 0), "instances",
-	    number_of(app, "workers"), "autorestart", conf->restart != RESTART_NEVER, "watch",
-	    conf->watch && strcmp(status, "stopped") != 0);
+	/* clang-format off */
+	return json_pack("{sI ss s{sI sI} s{ss ss ss ss so so so so so sI sI sI sb sb}}",
+	    "pid", number_of(worker, "pid"), "name", name,
+	    "monit", "memory", number_of(worker, "rss_bytes"),
+	        "cpu", uptime_ms > 0 ? 100 * number_of(worker, "cpu_ms") / uptime_ms : 0,
+	    "pm2_env", "name", name, "namespace", "default", "status", status,
+	        "exec_mode", is_cluster ? "cluster_mode" : "fork_mode",
+	        "exec_interpreter", json_shown(is_interpreted ? program : "none"),
+	        "pm_exec_path", json_shown(*script ? script : program),
+	        "pm_cwd", json_shown(conf->directory ? conf->directory : "/"),
+	        "pm_out_log_path", log_path_of(in, conf, false),
+	        "pm_err_log_path", log_path_of(in, conf, true),
+	        "pm_uptime", (json_int_t)clock_wall_ms() - uptime_ms,
+	        "restart_time", number_of(slot, "restarts") + (generation > 0 ? generation - 1 : 0),
+	        "instances", number_of(app, "workers"),
+	        "autorestart", conf->restart != RESTART_NEVER,
+	        "watch", conf->watch && strcmp(status, "stopped") != 0);
+	/* clang-format on */
 }
 
 /* Returns 0, or -1 if memory runs out. */
