@@ -210,8 +210,11 @@ may_supersede(const struct op *op, const struct op *head)
 {
 	if (head->step.undoes)
 		return !is_routine(op);
-	return head->step.stage == STAGE_NONE || op->step.stage != STAGE_NONE ||
-	       op->kind == OP_ROLLBACK;
+	if (op->step.stage != STAGE_NONE || op->step.starts || op->kind == OP_ROLLBACK)
+		return true;
+	/* The deploy of a single app has no stage. It yields to all but a restart or a reload of that app. */
+	return head->step.stage == STAGE_NONE &&
+	       !(head->step.starts && op->target && op->target->intent == INTENT_DEPLOY);
 }
 
 const struct op *
