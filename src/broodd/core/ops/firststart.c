@@ -90,6 +90,24 @@ firststart_is_awaited(const struct core *c)
 	return c->first_start.is_awaited && !c->first_start.is_over;
 }
 
+bool
+firststart_is_in_foreground(const struct core *c)
+{
+	const struct first_start *f = &c->first_start;
+
+	return f->boot == BOOT_MANAGED || (f->boot == BOOT_NONE && !f->is_awaited);
+}
+
+static bool
+has_waived_slot(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		for (unsigned i = 0; i < a->target_len; i++)
+			if (slot_is_waived(a->slots[i]))
+				return true;
+	return false;
+}
+
 /* Saves and upgrades wait for the end of the first start, so an app that is down must not hold it up while
  * others are serving. */
 bool
@@ -97,8 +115,11 @@ firststart_is_patient(const struct app *a, const struct op *op)
 {
 	const struct first_start *f = &a->core->first_start;
 
-	return !op->asked && !f->is_over && !f->is_awaited &&
-	       !(f->boot == BOOT_UNMANAGED && app_count_ready(a) == 0 && core_serves(a->core));
+	if (op->asked || f->is_over || f->is_awaited)
+		return false;
+	if (app_count_ready(a) > 0 || !core_serves(a->core))
+		return true;
+	return f->boot != BOOT_UNMANAGED && !has_waived_slot(a->core);
 }
 
 /* The first start still ends, unless its master has to stay and has nothing else to do. */

@@ -23,6 +23,8 @@ bool firststart_is_over(const struct core *c);
 bool firststart_is_booting(const struct core *c);
 /* Returns true while the first start is under way and someone is waiting for its outcome. */
 bool firststart_is_awaited(const struct core *c);
+/* Returns true if the master runs in a terminal or a container, or under a service manager. */
+bool firststart_is_in_foreground(const struct core *c);
 /* Returns true if op only belongs to a first start that nobody is waiting for, so that it may take forever. */
 bool firststart_is_patient(const struct app *a, const struct op *op);
 

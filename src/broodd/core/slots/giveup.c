@@ -75,6 +75,99 @@ waive(struct slot *s, const struct death *d)
 	firststart_on_waived(s->app->core);
 }
 
+static void
+give_up(struct slot *s, const char *reason)
+{
+	slot_set_state(s, SLOT_FAILED, reason);
+	retry_on_gave_up(s);
+	if (schedule_is_set(s->generation))
+		note_slot(s, NOTE_SLOT_FAILED, true,
+		    "gave up: %s; run `brood run-now %s` to retry before the next scheduled run",
+		    reason, s->app->name);
+	else
+		note_slot(s, NOTE_SLOT_FAILED, true,
+		    "gave up: %s; run `brood reload` or `brood start` to retry", reason);
+}
+
+/* Returns true if the slot is waiting for another attempt only because other apps keep the master alive. */
+static bool
+is_past_limit(const struct slot *s)
+{
+	return slot_is_waived(s) && !down_has_served(s->app);
+}
+
+/* Returns true if the app is a reason for the master to stay, apart from the slot `dying`. */
+static bool
+keeps_master_alive(const struct app *a, const struct slot *dying)
+{
+	if (a->release.of || (a->wanted == APP_RUN && schedule_is_set(a->generation)))
+		return true;
+	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+		bool has_ended = s->state == SLOT_EXITED &&
+		                 (s->last_code != 0 || a->core->exit_when == EXIT_WHEN_ALL_EXITED);
+
+		if (s != dying && s->state != SLOT_FAILED && s->state != SLOT_RESTING &&
+		    !has_ended && !is_past_limit(s))
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if giving up on s could leave a foreground master running without one of its apps. */
+static bool
+would_leave_app_behind(const struct slot *s)
+{
+	const struct core *c = s->app->core;
+	bool is_other_waiting = false;
+
+	if (!firststart_is_in_foreground(c) || c->exit_when == EXIT_WHEN_ANY_FAILED)
+		return false;
+	for (const struct app *a = c->apps; a; a = a->next) {
+		if (a == s->app)
+			continue;
+		if (keeps_master_alive(a, s))
+			return true;
+		for (unsigned i = 0; i < a->target_len; i++)
+			is_other_waiting |= is_past_limit(a->slots[i]);
+	}
+	return is_other_waiting && keeps_master_alive(s->app, s);
+}
+
+/* All apps give up in the same step. Otherwise one could still come up, and keep the master alive alone. */
+static void
+give_up_past_limit(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		for (unsigned i = 0; i < a->target_len; i++) {
+			struct slot *s = a->slots[i];
+
+			if (!is_past_limit(s) || s->next)
+				continue;
+			text_format(text, "%u failed starts, last: %s", s->backoff.boot_run,
+			    s->reason + s->cause_at);
+			slot_set_state(s, SLOT_RESTING, text); /* the only way to failed */
+			give_up(s, text);
+		}
+	}
+}
+
+/* The slot has reached restart_limit. Returns true if it has to give up. */
+static bool
+enforce_limit(struct slot *s, const struct death *d)
+{
+	if (!s->generation->conf->restart_limit_unset)
+		return true;
+	if (would_leave_app_behind(s)) {
+		waive(s, d);
+		return false;
+	}
+	give_up_past_limit(s->app->core);
+	return true;
+}
+
 /* Returns true, with the reason in text, if this death reaches crash_limit or restart_limit. */
 static bool
 reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
@@ -104,7 +197,8 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 		text_format(text, "%llu failed starts within %us, last: %s",
 		    (unsigned long long)s->restarts + 1,
 		    (unsigned)((now_us - a->first_us + 999999) / 1000000), d->reason);
-		return is_shared_spent;
+		return (is_shared_spent || (s->backoff.is_waived && !down_has_served(a))) &&
+		       enforce_limit(s, d);
 	}
 	/* At boot, even a migration waits for its database. */
 	if (conf->restart_limit_unset &&
@@ -114,21 +208,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 	}
 	text_format(text, "%u failed starts within %us, last: %s", conf->restart_limit,
 	    (unsigned)(conf->restart_window_ms / 1000), d->reason);
-	return true;
-}
-
-static void
-give_up(struct slot *s, const char *reason)
-{
-	slot_set_state(s, SLOT_FAILED, reason);
-	retry_on_gave_up(s);
-	if (schedule_is_set(s->generation))
-		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; run `brood run-now %s` to retry before the next scheduled run",
-		    reason, s->app->name);
-	else
-		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; run `brood reload` or `brood start` to retry", reason);
+	return enforce_limit(s, d);
 }
 
 bool

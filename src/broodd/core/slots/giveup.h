@@ -5,6 +5,9 @@
  * next start would fail too: a missing program, exit codes 125 to 127, a taken port, the default restart_limit.
  * An app that has served is exempt from those, because a build, a mount or a database may just be late. Its
  * slot keeps retrying, but commands and hooks learn of the failure as early as if it had given up.
+ *
+ * A master in the foreground gives up so that it can exit, and its container can be restarted. The default
+ * restart_limit therefore waits until no other app keeps that master alive.
  */
 #ifndef BROOD_CORE_GIVEUP_H
 #define BROOD_CORE_GIVEUP_H
