@@ -20,6 +20,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/firststart.h"
 #include "broodd/core/snapshot/snapshot.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
@@ -212,6 +213,15 @@ on_look(uv_timer_t *timer)
 
 /* --- checking ------------------------------------------------------------------------------- */
 
+/* The core acts only on an event, and the boot's next attempt may be far off. */
+static void
+hurry_boot(struct loop *l)
+{
+	core_hurry_boot(l->core);
+	if (!firststart_is_over(l->core))
+		loop_step(l, &(struct event){.kind = EVENT_TIME});
+}
+
 static void
 on_checked(void *arg, int wait_status)
 {
@@ -220,7 +230,7 @@ on_checked(void *arg, int wait_status)
 
 	memfile_add_last_line(u->said_fd, &said);
 	if (wait_status == 0 && strcmp(str_text(&said), RECORD_ACCEPTED) == 0) {
-		core_hurry_boot(u->loop->core);
+		hurry_boot(u->loop);
 		u->since_us = clock_now_us();
 		(void)uv_timer_start(&u->timer, on_look, 0, LOOK_MS);
 		str_free(&said);

@@ -81,7 +81,9 @@ core_set_awaited(struct core *c, bool awaited)
 void
 core_hurry_boot(struct core *c)
 {
-	c->first_start.is_awaited |= c->first_start.boot == BOOT_UNMANAGED;
+	struct first_start *f = &c->first_start;
+
+	f->is_awaited |= f->boot == BOOT_UNMANAGED || (f->boot == BOOT_MANAGED && core_serves(c));
 }
 
 bool

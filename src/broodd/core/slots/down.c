@@ -21,9 +21,8 @@ is_owed_retries(const struct app *a)
 	return down_has_served(a) || (a->has_served && !firststart_is_awaited(a->core));
 }
 
-/* Returns true if the app has a start that is waiting for another app, or for its release command. */
-static bool
-has_waiting_start(const struct app *a)
+bool
+down_has_waiting_start(const struct app *a)
 {
 	const struct op *op = a->ops;
 
@@ -81,7 +80,7 @@ down_state_of(const struct app *a)
 	if (!a->generation || !is_owed_retries(a) || app_count_ready(a) > 0 ||
 	    app_count_done(a) == a->target_len || a->core->shutdown != SHUTDOWN_NONE)
 		return DOWN_NO;
-	if (!a->retry.generation && !has_waiting_start(a) && !has_retrying_slot(a))
+	if (!a->retry.generation && !down_has_waiting_start(a) && !has_retrying_slot(a))
 		return has_given_up(a) ? DOWN_FAILED : DOWN_NO;
 	if (is_behind_failure(a))
 		return DOWN_RETRYING;

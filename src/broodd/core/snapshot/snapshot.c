@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/slots/down.h"
 #include "broodd/core/ops/firststart.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/snapshot/members.h"
@@ -35,10 +36,18 @@ find_busy(const struct slot *s)
 	return NULL;
 }
 
+/* Returns true if the app's only operation is a start that has no client, and is waiting for another app or for the
+ * next attempt of its release command. That lasts as long as the outage, and the snapshot carries it. */
+static bool
+only_awaits_retry(const struct app *a)
+{
+	return down_has_waiting_start(a) && !a->ops->next && a->ops->requests_len == 0;
+}
+
 static const char *
 why_app_is_busy(const struct app *a)
 {
-	if (a->ops || a->rollout.state != ROLLOUT_NONE)
+	if ((a->ops && !only_awaits_retry(a)) || a->rollout.state != ROLLOUT_NONE)
 		return "an operation is in progress";
 	if (a->wanted == APP_GO)
 		return "an app is being removed";
