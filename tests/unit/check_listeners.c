@@ -145,6 +145,7 @@ START_TEST(another_balance_or_blocking_mode_is_refused_while_open)
 	app.balance = BALANCE_KERNEL;
 	ck_assert_int_eq(listener_get(&table, &app, &address, app.nonblocking == TRI_YES, 2, &again, &e), -EINVAL);
 	app.balance = BALANCE_SHARED;
+	ck_assert_int_eq(listener_get(&table, &app, &address, true, 2, &again, &e), -EINVAL);
 	app.nonblocking = TRI_YES;
 	ck_assert_int_eq(listener_get(&table, &app, &address, app.nonblocking == TRI_YES, 2, &again, &e), -EINVAL);
 	ck_assert_ptr_null(again);
@@ -598,10 +599,10 @@ START_TEST(R13_a_seat_blocks_again_for_its_next_worker)
 	int fd = listener_fd(ls, 1, 1);
 
 	ck_assert_int_eq(fd_set_nonblocking(fd, true), 0);
-	listener_assert_mode(ls, 1, 1);
+	listener_assert_mode(ls, 1, 1, false);
 	ck_assert_int_eq(fcntl(fd, F_GETFL) & O_NONBLOCK, 0);
 	ck_assert_int_eq(fd_set_nonblocking(listener_fd(ls, 0, 1), true), 0);
-	listener_assert_mode(ls, 1, 1);
+	listener_assert_mode(ls, 1, 1, false);
 	ck_assert_int_ne(fcntl(listener_fd(ls, 0, 1), F_GETFL) & O_NONBLOCK, 0);
 }
 END_TEST

@@ -173,7 +173,7 @@ settle_shared(struct loop *l, const struct action *a, const struct epollsets *r)
 	for (size_t i = 0; app && app->alive == 0 && i < la->listeners_len; i++)
 		if (la->listeners[i]->shape == LISTENER_ONE &&
 		    !(r && epollset_uses(r->group, la->listeners[i])))
-			listener_assert_mode(la->listeners[i], 0, 0);
+			listener_assert_mode(la->listeners[i], 0, 0, la->plan.nonblocking);
 }
 
 /* If the new worker may be any program, no other worker reads its socket from now on (R13). */

@@ -712,7 +712,7 @@ launch_assert_modes(const struct launch *la, unsigned slot, unsigned seat)
 {
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (la->listeners[i]->shape == LISTENER_STEERED)
-			listener_assert_mode(la->listeners[i], slot, seat);
+			listener_assert_mode(la->listeners[i], slot, seat, la->plan.nonblocking);
 }
 
 size_t

@@ -58,10 +58,10 @@ listener_seat_of(const struct listener *ls, unsigned i, unsigned *ret_slot, unsi
 }
 
 void
-listener_assert_mode(const struct listener *ls, unsigned slot, unsigned seat)
+listener_assert_mode(const struct listener *ls, unsigned slot, unsigned seat, bool nonblocking)
 {
 	/* It cannot fail, because the descriptor is open and ours. */
-	(void)fd_set_nonblocking(listener_fd(ls, slot, seat), ls->nonblocking);
+	(void)fd_set_nonblocking(listener_fd(ls, slot, seat), nonblocking);
 }
 
 const char *

@@ -4,6 +4,7 @@
 #include "broodd/listener/listener.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <string.h>
@@ -696,6 +697,19 @@ listener_give_up(struct listener *ls, struct err *e)
 	return r;
 }
 
+/* Returns true if workers with that mode can join an open address. The default mode follows the program, so it differs
+ * between `npm start` and `node app.js`. A seat is set for each worker, but other sockets are shared with the old ones. */
+static bool
+allows_mode(const struct listener *ls, const struct conf_app *app, bool nonblocking)
+{
+	if (ls->nonblocking == nonblocking)
+		return true;
+	if (app->nonblocking != TRI_AUTO)
+		return false;
+	return ls->shape == LISTENER_STEERED ||
+	       (nonblocking && ls->len > 0 && (fcntl(ls->fds[0], F_GETFL) & O_NONBLOCK));
+}
+
 static int
 check_unchanged(const struct listener *ls, const struct conf_app *app,
     const struct conf_listen *conf, bool nonblocking, struct err *e)
@@ -711,7 +725,7 @@ check_unchanged(const struct listener *ls, const struct conf_app *app,
 		what = asked == LISTENER_PER_SLOT ? "balance = kernel" : NULL;
 	else if (ls->asked != asked)
 		what = "a different balance";
-	else if (ls->nonblocking != spec.nonblocking)
+	else if (!allows_mode(ls, app, nonblocking))
 		what = "a different nonblocking setting";
 	else if (ls->path && (ls->mode != spec.mode || ls->uid != spec.uid || ls->gid != spec.gid))
 		what = "another mode or owner";

@@ -7,7 +7,7 @@
  * An open address keeps three things that a reload cannot change, and such a reload is refused with
  * the remedy:
  *   - its shape (even, sticky and cpu have the same one, so these can follow each other) and
- *     nonblocking, because running workers use the sockets;
+ *     an explicit nonblocking, because running workers use the sockets;
  *   - mode and owner of a UNIX socket, because they are set at bind(): a later change by path could
  *     reach a file that somebody has put in its place.
  * The backlog can change: the master calls listen() again.
@@ -198,9 +198,10 @@ void listener_mute(const struct listener *ls, bool is_muted);
 int listener_domain(const struct listener *ls);
 /* Returns the socket for a seat of a slot (seat 0 if the listener has no twin sockets). */
 int listener_fd(const struct listener *ls, unsigned slot, unsigned seat);
-/* Makes the socket of that seat blocking or non-blocking, as configured, because a worker that had
+/* Makes the socket of that seat blocking or non-blocking, because a worker that had
  * it before may have changed that (R13). */
-void listener_assert_mode(const struct listener *ls, unsigned slot, unsigned seat);
+void listener_assert_mode(
+    const struct listener *ls, unsigned slot, unsigned seat, bool nonblocking);
 /* STEERED: returns the index of that socket in its group, or LISTENER_NOWHERE. The group has all
  * seats 0 of the slots opened at first, then all their seats 1, so that the seats in use of an app
  * at rest are one run of indices, which makes a short program (lib/reuseport/steer.h). Slots that were added
