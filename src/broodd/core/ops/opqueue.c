@@ -89,6 +89,24 @@ opqueue_done(struct app *a)
 	}
 }
 
+/* Returns true if the head is a start that has given the app other code than its retries had. */
+static bool
+starts_other_code(const struct app *a)
+{
+	return a->ops->kind == OP_START && a->retry.generation &&
+	       a->generation->release.code != a->retry.generation->release.code;
+}
+
+/* The app is returning to its old code, whose migration must not clear the way for its followers' new code. */
+static void
+fail_followers(const struct app *a, const char *cause)
+{
+	for (struct app *b = a->core->apps; b; b = b->next)
+		if (generation_comes_after(b->generation, a) && app_waits_for(b) &&
+		    b->ops->step.stage == STAGE_NONE && starts_other_code(b))
+			text_format(b->ops->failure, "%s depends on %s", b->name, cause);
+}
+
 /* Commands that are waiting for the app report this failure, instead of that of a later retry. */
 static void
 answer_followers(const struct app *a, const char *cause)
@@ -132,6 +150,8 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		if (op->requests[i]->app[0] == '\0')
 			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
 	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
+	if (failed && a->retry.generation && !a->ops)
+		fail_followers(a, text);
 	if (failed && op->asked && a->retry.generation && !a->ops)
 		answer_followers(a, text);
 	op_free(a->core, op);
@@ -430,6 +450,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	const char *failure;
 	enum order order = ORDER_UP;
 
+	if (op->failure[0] != '\0') {
+		text_set(text, op->failure);
+		return VERDICT_REFUSE;
+	}
 	if (is_really_start(a, op))
 		op_set_phase(a, op, OP_START, PHASE_QUEUED);
 	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED ||
@@ -459,8 +483,7 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	    a->ordered && other->ops && other->ops->asked && other->ops->kind == OP_START;
 	if (a->ordered && has_failing_dependency(a, op, other, text)) {
 		op->unordered = op->kind == OP_START && a->retry.had_started;
-		if (op->step.stage != STAGE_NONE ||
-		    (op->unordered && g->release.code != a->retry.generation->release.code))
+		if (op->step.stage != STAGE_NONE || starts_other_code(a))
 			return VERDICT_REFUSE;
 		/* The operation stays, so the app starts once the dependency is up, or at once if its
 		 * retries were not waiting for that. */
