@@ -222,6 +222,83 @@ survives_early_commands() {
 	brood status
 }
 
+# crash_without_health: leaves web down, with a worker that is starting.
+crash_without_health() {
+	rm health
+	kill -KILL "$(brood pid web)"
+	retry_until 20 web_is_down retrying
+}
+
+@test "a restart or a reload waits for the deploy that is repairing an outage" {
+	local app deploy
+
+	deploy_web 'ready = http:/' 'ready_timeout = 1h' 'min_uptime = 1ms' \
+		'[app:other]' 'command = badworker --no-listen' 'workers = 1'
+	for app in '' web; do
+		crash_without_health
+		spawn brood deploy $app
+		deploy=$SPAWNED
+		retry_until 60 eval "brood status web --json | json_holds '.apps[0].rollout == \"forward\"'"
+		brood restart web --no-wait
+		brood reload web --no-wait
+		touch health
+		wait "$deploy"
+		brood scale web 1 # queues behind the reload
+	done
+}
+
+@test "a deploy or a restart of a healthy app leaves its failing dependency alone" {
+	deploy_web 'ready = http:/' 'ready_timeout = 1h' \
+		'[app:front]' 'command = badworker --no-listen' 'workers = 1' 'after = web'
+	crash_without_health
+	printf '[env:web]\nEDITED = yes\n' >> brood.conf
+	brood deploy front --timeout 60s
+	brood restart front --no-wait
+	touch health
+	retry_until 60 serves web
+	brood status web --json | json_holds '.apps[0].generation == 1'
+}
+
+upgrades_during_boot() {
+	boot_without_database
+	brood upgrade --timeout 60s
+	web_is_down retrying
+	touch database
+}
+
+@test "an upgrade does not wait for a boot's retries of a migration" {
+	deploy_web 'after = migrate' '[app:migrate]' "command = test -e $T/database" 'restart = never' \
+		'restart_delay_max = 100ms'
+	upgrades_during_boot
+	retry_until 60 serves web
+}
+
+@test "an upgrade does not wait for the next attempt of a release command" {
+	deploy_web "release = test -e $T/database"
+	sed -i '/^restart_delay/s/= .*/= 1h/' brood.conf
+	upgrades_during_boot
+	brood start web
+	serves web
+}
+
+@test "a restart during a boot's outage does not leave the app on a release whose migration failed" {
+	mkdir -p releases/{1,2}
+	echo "test -e $T/database" > releases/1/migrate
+	echo false > releases/2/migrate
+	ln -s releases/1 current
+	printf '%s\n' '[app:web]' "command = python3 -S $T/server.py web $PORT" 'directory = current' \
+		'workers = 1' 'after = migrate' '[app:migrate]' 'command = sh migrate' \
+		'directory = current' 'restart = never' 'restart_delay_max = 100ms' > brood.conf
+	brood deploy
+	brood enable
+	boot_without_database
+	ln -sfn releases/2 current
+	run -1 brood restart web
+	touch database
+	retry_until 60 serves web
+	[ "/proc/$(brood pid web)/cwd" -ef releases/1 ]
+}
+
 @test "a restart interrupts a migration whose first attempt at boot hangs" {
 	deploy_web 'after = migrate' '[app:migrate]' 'restart = never' \
 		"command = sh -c '! rm $T/hang || exec sleep 600'"

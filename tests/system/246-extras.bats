@@ -140,6 +140,34 @@ has_filter() {
 	ask
 }
 
+@test "with listen = none, a release that never opens its port replaces no worker" {
+	local old
+
+	start_web -l none --set handover=beside -- python3 app.py
+	retry_until 20 ask
+	old=$(slot_pid 0)
+	echo 'import time; time.sleep(600)' > app.py
+	run -1 ctl reload web --set ready_timeout=3s
+	[[ $output == *"not listening on"* ]]
+	[ "$(slot_pid 0)" = "$old" ]
+}
+
+@test "a deploy can change between Node.js behind a wrapper and Node.js itself" {
+	local listen command
+
+	for listen in '' "listen = 127.0.0.1:$PORT"; do
+		for command in "sh -c 'node app.js; exit'" 'node app.js' 'python3 app.py'; do
+			printf '%s\n' '[app:web]' "command = $command" 'workers = 1' 'min_uptime = 1ms' \
+				"$listen" > brood.conf
+			ctl deploy
+			ask
+		done
+		ctl rollback web
+		ask
+		ctl shutdown
+	done
+}
+
 @test "a reload stops a job first if its side port cannot be shared" {
 	cat > job.py <<- END
 		import os, socket, time
@@ -150,7 +178,7 @@ has_filter() {
 		os.write(9, b"\n")
 		time.sleep(600)
 	END
-	start_web -l none --set handover=beside --set ready=fd:9 -- python3 job.py
+	start_web -l none --set handover=beside --set ready=fd:9 --set restart=on-failure -- python3 job.py
 	ctl reload
 }
 

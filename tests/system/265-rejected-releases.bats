@@ -102,6 +102,31 @@ deploy_script() {
 	runs web '2 valid'
 }
 
+@test "a deploy in place ends a previous release with another script" {
+	for n in 1 2 2; do
+		SCRIPT=app$n write_code . $n
+		deploy_script app$n -n 1
+	done
+	run -1 brood rollback web
+	runs web 2
+}
+
+@test "an app that has lost its command is not replaced with the demo server" {
+	local command before
+
+	write_code . 1
+	app web > brood.conf
+	brood deploy
+	before=$(brood pid web)
+	sed -i 's/^command/# &/' brood.conf
+	for command in deploy 'deploy --dry-run' apply 'reload web' 'restart web'; do
+		# shellcheck disable=SC2086 # several words
+		run -78 brood $command
+		[[ $output == *"command"?" is missing"* ]]
+	done
+	[ "$(brood pid web)" = "$before" ]
+}
+
 @test "a saved scale is no new release at boot, but a deploy of other workers is one" {
 	for n in 1 2; do
 		release $n

@@ -198,6 +198,77 @@ START_TEST(a_failing_slot_beside_a_ready_one_is_no_outage)
 }
 END_TEST
 
+/* Starts web with four workers and api with one, as a container does. */
+static void
+start_container(enum conf_exit_when exit_when)
+{
+	static struct conf_app api;
+	const struct core_target targets[] = {
+	    {.conf = &conf, .launch = &cookies[0], .workers = 4},
+	    {.conf = &api, .launch = &cookies[1], .workers = 1},
+	};
+
+	conf.restart_delay_max_ms = 4000;
+	api = conf;
+	api.name = (char *)"api";
+	core_set_exit_when(core, exit_when);
+	take(&(struct event){
+	    .kind = EVENT_CONFIGURE, .request = 1, .configure = {.targets = targets, .len = 2}});
+}
+
+/* For that many seconds, new workers of the app `healthy` become ready, and all others exit. NULL means all apps. */
+static void
+run_container(unsigned seconds, const char *healthy)
+{
+	for (worker_id id = 1; seconds > 0 && !core->exited; seconds--) {
+		for (; id <= core->last_worker; id++) {
+			const struct worker *w = core_find_worker(core, id);
+
+			if (!w || w->state != WORKER_IDLE)
+				continue;
+			spawned(id);
+			if (!healthy || strcmp(w->app->name, healthy) == 0)
+				gets_ready(id, READY_BY_NOTIFY);
+			else
+				exited(id, 1, 0);
+		}
+		later(1 * SEC);
+	}
+}
+
+/* _i: exit_when. */
+START_TEST(a_container_keeps_retrying_an_app_while_another_serves)
+{
+	start_container((enum conf_exit_when)_i);
+	run_container(600, "api");
+	ck_assert(core->first_start.is_over);
+	run_container(10, NULL);
+	ck_assert_uint_eq(app_count_ready(core_find_app(core, "web")), 4);
+}
+END_TEST
+
+/* _i: by how many seconds the database is late. */
+START_TEST(a_container_either_exits_or_runs_all_its_apps)
+{
+	start_container(EXIT_WHEN_ALL_FAILED);
+	run_container((unsigned)_i, "none");
+	run_container(10, NULL);
+	ck_assert(core->exited ? _i > 8 && core->exit_code == 1 : _i < 40);
+	for (const struct app *a = core->apps; a && !core->exited; a = a->next)
+		ck_assert_uint_eq(app_count_ready(a), a->target_len);
+}
+END_TEST
+
+START_TEST(a_setting_or_a_background_master_gives_up_although_another_app_serves)
+{
+	conf.restart_limit_unset = _i != 0;
+	core_set_awaited(core, _i == 1);
+	start_container(_i == 2 ? EXIT_WHEN_ANY_FAILED : EXIT_WHEN_NEVER);
+	run_container(600, "api");
+	ck_assert(_i == 2 ? core->shutdown != SHUTDOWN_NONE : slot()->state == SLOT_FAILED);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
@@ -211,6 +282,11 @@ add_tests(TCase *t)
 	tcase_add_loop_test(t, short_lives_are_an_outage_unless_they_end_well, 0, 2);
 	tcase_add_test(t, a_slow_start_after_one_crash_is_no_outage);
 	tcase_add_test(t, a_failing_slot_beside_a_ready_one_is_no_outage);
+	tcase_add_loop_test(t, a_container_keeps_retrying_an_app_while_another_serves,
+	    EXIT_WHEN_NEVER, EXIT_WHEN_ANY_FAILED);
+	tcase_add_loop_test(t, a_container_either_exits_or_runs_all_its_apps, 5, 45);
+	tcase_add_loop_test(
+	    t, a_setting_or_a_background_master_gives_up_although_another_app_serves, 0, 3);
 }
 
 int
