@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "lib/client/capture.h"
 #include "lib/cmdline/classify.h"
 #include "lib/linux/confine.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/elf.h"
 #include "lib/linux/landlock.h"
 #include "lib/util/fd.h"
@@ -116,6 +118,25 @@ inspect_feed(struct inspection *in, const char *dump)
 		threaddump_feed(&in->dump, l.text, l.len);
 }
 
+/* Yama lets a process without CAP_SYS_PTRACE trace at most its descendants, and the worker is none of
+ * the tool's. */
+static void
+explain_failure(struct inspection *in, const char *tool, const char *errors)
+{
+	char scope[8] = "";
+
+	str_addf(&in->note, "%s failed: %.*s", tool, (int)strcspn(errors, "\n"), errors);
+	(void)procfs_read(PROCFS_ROOT, "sys/kernel/yama/ptrace_scope", scope, sizeof(scope));
+	if (scope[0] == '3')
+		str_add(&in->note, "; kernel.yama.ptrace_scope = 3 forbids all tracing: lower it in "
+		                   "/etc/sysctl.d, and reboot");
+	else if (scope[0] > '0' && !cred_has_capability(PROCFS_SELF, CAP_SYS_PTRACE))
+		str_addf(&in->note,
+		    "; Yama restricts tracing: run %s on pid %d with sudo, or allow it with "
+		    "`sudo sysctl kernel.yama.ptrace_scope=0`",
+		    tool, (int)in->pid);
+}
+
 static void
 use_tool(struct inspection *in, const struct tool *tool)
 {
@@ -139,8 +160,7 @@ use_tool(struct inspection *in, const struct tool *tool)
 	else if (r < 0)
 		str_addf(&in->note, "%s failed: %s", argv[0], strerror(-r));
 	else if (r > 0 && !strstr(str_text(&output), "\n#0"))
-		str_addf(&in->note, "%s failed: %.*s", argv[0],
-		    (int)strcspn(str_text(&errors), "\n"), str_text(&errors));
+		explain_failure(in, argv[0], str_text(&errors));
 	str_free(&output);
 	str_free(&errors);
 }

@@ -24,6 +24,7 @@
 #include "lib/util/units.h"
 #include "lib/conf/conf.h"
 #include "helpers/keeper/keeper.h"
+#include "broodd/httpd.h"
 #include "broodd/launch/context.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
@@ -348,9 +349,12 @@ static int
 check_apps(const struct conf *conf)
 {
 	int code = EXIT_DONE;
-	struct err log;
+	struct err log = {0}, http = {0};
 
-	err_clear(&log);
+	if (httpd_check(conf, &http) < 0) {
+		fprintf(stderr, "%s: %s\n", conf->path, http.text);
+		code = EXIT_CONFIG;
+	}
 	if (conf->master.log == LOG_TO_FILE && logwriter_test(conf->master.log_path, &log) < 0) {
 		fprintf(stderr, "%s: [master] log: %s\n", conf->path, log.text);
 		code = EXIT_CONFIG;

@@ -595,6 +595,8 @@ carry_out(struct loop *l, const struct changes *changes, const struct rollout_wi
 {
 	int r;
 
+	if (!l->conf->http.listen && (r = httpd_check(changes->conf, e)) < 0)
+		return refuse_prepared(l, r, e);
 	warn_unchangeable(l, changes->conf);
 	r = configure_apps(l, changes->conf, changes, wish, request, e);
 	if (r < 0)

@@ -11,9 +11,11 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "broodd/worker/tracked.h"
 #include "lib/util/clock.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/respawn.h"
 #include "lib/util/mem.h"
@@ -152,6 +154,19 @@ httpd_new(struct loop *l)
 	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
 	h->timer.data = h;
 	return h;
+}
+
+int
+httpd_check(const struct conf *conf, struct err *e)
+{
+	struct str path = {0};
+	bool is_missing = conf->http.listen && access(launch_libexec("brood-httpd", &path), F_OK) < 0 &&
+	                  errno == ENOENT && !str_failed(&path);
+
+	str_free(&path);
+	if (is_missing)
+		return err_set(e, -EINVAL, "[http]: brood-httpd was not found: " LIBEXEC_NEEDS_LLHTTP);
+	return 0;
 }
 
 void

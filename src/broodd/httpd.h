@@ -6,7 +6,12 @@
 #ifndef BROOD_MASTER_HTTPD_H
 #define BROOD_MASTER_HTTPD_H
 
+struct conf;
+struct err;
 struct loop;
+
+/* Returns -EINVAL, with e, if conf has [http] and brood-httpd is not installed. Otherwise returns 0. */
+int httpd_check(const struct conf *conf, struct err *e);
 
 /* Makes the process what [http] of the configuration in force says: starts it, ends it, or replaces it
  * if the section has changed. */

@@ -416,6 +416,11 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	tell(l, LOG_LEVEL_INFO, "master_started", NULL, "brood %s, pid %d, instance %s, %s",
 	    PACKAGE_VERSION, (int)getpid(), l->options.name, l->ctl.config_path);
 	tell_run_dir(l);
+	/* At boot, the apps matter more than their status page. */
+	if (!l->options.keep_trying && (r = httpd_check(conf, e)) < 0) {
+		*ret_code = 78;
+		return r;
+	}
 	advice_on_stop_time(l, conf);
 	history_begin_start(l);
 	request = replies_expect(l, on_started, NULL);

@@ -164,6 +164,8 @@ bury(struct loop *l, const struct action *a)
 	metrics_worker_gone(l->metrics, a->app, a->worker);
 	if (!o.end.was_ready && o.last_words)
 		binder_hint(l, o.app, o.last_words);
+	advice_on_access(l, a->launch, &o);
+	advice_on_memory(l, a->launch, &o);
 	advice_on_pid_file(l, &o);
 	sandbox_explain_death(l, &o);
 	tell_obituary(l, &o, release_of(a)); /* the journal takes over the words */

@@ -46,6 +46,12 @@ END
 		'[app:binds]' 'command = sleep 600' "listen = 127.0.0.1:$PORT" 'take = bind' > "$T/moved.conf"
 	"$(find "$T/root" -name broodd)" -t -c "$T/moved.conf"
 	[ "$("$(find "$T/root" -name pm2 -type l)" jlist)" = '[]' ]
+	[ -n "$(find "$T/root" -path '*/examples/libbrood/postgres/query.c')" ]
+	# A build without llhttp lacks this program.
+	find "$T/root" -name brood-httpd -delete
+	printf '%s\n' '[http]' "listen = 127.0.0.2:$PORT" >> "$T/moved.conf"
+	run -78 "$(find "$T/root" -name broodd)" -c "$T/moved.conf"
+	[[ $output == *"[http]: brood-httpd was not found"*llhttp* ]]
 	env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -s uninstall DESTDIR="$T/root" > "$T/uninstalled"
 	run find "$T/root" ! -type d -o -name brood -empty
 	[ "$output" = "" ]

@@ -474,6 +474,21 @@ END
 	stop_master
 }
 
+@test "F9 an OOM kill with one worker per CPU names their number, the limit and the key" {
+	plain_build_only
+	make_cgroup || skip "only in the normal build of a machine with memory cgroups"
+	write_conf << END
+[app:web]
+command = badworker --once $T/once --memory 100 --start-delay 3000
+workers = auto+1
+END
+	# shellcheck disable=SC2016 # for the inner shell
+	spawn sh -c 'echo $$ > "$0/cgroup.procs" && exec broodd -c "$1"' "$CGROUP" "$CONF"
+	MASTER=$SPAWNED MASTER_EXIT=
+	retry_until 60 logged 'runs [0-9]+ workers, .* limited to [0-9]{2}M; .* workers = N'
+	stop_master
+}
+
 @test "F10 a master without standard streams runs as any other" {
 	write_conf << END
 [app:web]

@@ -86,3 +86,55 @@ workers = 2"
 	retry_until 60 all_ready
 	curl -fsS --max-time 20 "http://127.0.0.2:$PORT/"
 }
+
+@test "without bind() interception, a second worker's collision names listen" {
+	need python3
+	write_conf << END
+[app:web]
+command = python3 $BINDS threads 127.0.0.1 $PORT
+workers = 2
+ready = notify
+ready_timeout = 1h
+END
+	start_under confine gvisor
+	retry_until 60 logged 'as in listen = \*:PORT'
+}
+
+@test "a worker that is denied access names its user and the path" {
+	local start=(brood run -a web -n 1 --set user=nobody --set restart=never --set ready=notify)
+
+	need_facility users
+	open_to_all
+	mkdir -p private/app
+	install /bin/sleep private/app/
+	touch private/app/script
+	chmod 755 "$T"
+	chmod 700 private
+	run_failing "${start[@]}" --set "directory=$T/private/app" -- sleep 600
+	[[ $output == *"user nobody may not enter $T/private;"* ]]
+	run_failing "${start[@]}" -- private/app/sleep 600
+	[[ $output == *"user nobody may not enter $T/private;"* ]]
+	run_failing "${start[@]}" -- sh private/app/script
+	[[ $output == *"user nobody may not enter $T/private;"* ]]
+	run_failing "${start[@]}" -- false private/app/script
+	[[ $output != *"may not"* ]]
+	retry_until 20 logs_are_complete
+}
+
+@test "under Yama, a stack that cannot be taken names the sysctl" {
+	need_facility namespaces users
+	need setpriv unshare
+	plain_build_only
+	mkdir -p bin kernel/yama
+	printf '#!/bin/sh\necho Operation not permitted >&2\nexit 2\n' > bin/eu-stack
+	chmod +x bin/eu-stack
+	spawn sleep 600
+	retry_until 20 grep -qx sleep "/proc/$SPAWNED/comm"
+	stack_with_scope() {
+		echo "$1" > kernel/yama/ptrace_scope
+		unshare -m sh -c 'mount --bind kernel /proc/sys/kernel && exec "$@"' sh \
+			"${without_ptrace[@]}" brood-stack "$SPAWNED" 0 pause '' "$T/bin" < /dev/null 3>&-
+	}
+	[[ $(stack_with_scope 0) == *'eu-stack failed: Operation not permitted"'* ]]
+	[[ $(stack_with_scope 1) == *'sysctl kernel.yama.ptrace_scope=0'* ]]
+}

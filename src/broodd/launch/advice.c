@@ -3,9 +3,16 @@
  */
 #include "broodd/launch/advice.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/linux/confine.h"
+#include "lib/linux/freemem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/units.h"
 #include "broodd/core/slots/appkind.h"
@@ -16,6 +23,7 @@
 #include "broodd/loop/tell.h"
 
 #define EARLY_US       (60 * 1000000ULL) /* a program that reads its input to the end ends soon */
+#define MIB            (1024 * 1024ULL)
 #define DOCKER_STOP_MS 10000 /* from TERM to KILL, for the whole container */
 
 void
@@ -36,6 +44,84 @@ advice_on_input(struct loop *l, const struct obituary *o)
 	    "when stdin closes (such as a bundler in watch mode), use %s",
 	    l->options.adhoc ? "--set restart=on-failure" : "restart = on-failure",
 	    l->options.adhoc ? "--set stdin=open" : "stdin = open");
+}
+
+struct denial {
+	const struct launch *la;
+	const char *last_words;
+	char path[PATH_MAX];
+	const char *verb; /* what the user may not do with path */
+};
+
+/* Returns true, and fills in d, if the caller lacks that access to name or cannot get there. */
+static bool
+is_denied(struct denial *d, const char *name, int mode, const char *verb)
+{
+	bool is_relative = name[0] != '/';
+	struct stat st;
+	char *slash;
+	int len = snprintf(d->path, sizeof(d->path), "%s%s%s", is_relative ? d->la->directory : "",
+	    is_relative ? "/" : "", name);
+
+	if (len < 0 || (size_t)len >= sizeof(d->path))
+		return false;
+	/* The first ancestor that can be reached is the one that is closed. */
+	d->verb = verb;
+	while (stat(d->path, &st) < 0 && errno == EACCES && (slash = strrchr(d->path, '/'))) {
+		*slash = '\0';
+		d->verb = "enter";
+	}
+	return strlen(d->path) < (size_t)len ||
+	       (faccessat(AT_FDCWD, d->path, mode, AT_EACCESS) < 0 && errno == EACCES);
+}
+
+/* Runs with the rights of the worker's user. Returns 1 if it has found a denial. */
+static int
+find_denial(void *arg)
+{
+	struct denial *d = arg;
+
+	if (is_denied(d, ".", X_OK, "enter") || is_denied(d, d->la->program, X_OK, "execute"))
+		return 1;
+	for (char *const *word = d->la->argv; d->last_words && *word; word++)
+		if (**word && strstr(d->last_words, *word) && is_denied(d, *word, R_OK, "read"))
+			return 1;
+	return 0;
+}
+
+void
+advice_on_access(struct loop *l, struct launch *la, const struct obituary *o)
+{
+	const struct log_who who = {.app = o->app, .slot = -1};
+	struct denial d = {.la = la, .last_words = o->last_words};
+
+	if (!la || la->told_access || !la->change_user || !la->app->user || !la->directory ||
+	    !la->program || o->end.was_ready || o->end.expected ||
+	    confine_call(&la->user, 0, find_denial, &d) != 1)
+		return;
+	la->told_access = true;
+	tell(l, LOG_LEVEL_WARN, "access_denied", &who,
+	    "user %s may not %s %s; change its owner or mode, move the app, or set another user",
+	    la->app->user, d.verb, d.path);
+}
+
+void
+advice_on_memory(struct loop *l, struct launch *la, const struct obituary *o)
+{
+	const struct app *a = core_find_app(l->core, o->app);
+	const struct log_who who = {.app = o->app, .slot = -1};
+	char limit[32];
+
+	if (!a || !la || la->told_memory || o->end.cause != CAUSE_OOM || o->end.at_memory_limit ||
+	    !la->app->workers_auto || a->slots_len < 2 ||
+	    a->slots_len != conf_app_workers(la->app, l->ctl.cpus))
+		return;
+	la->told_memory = true;
+	units_format_size(freemem_limit_bytes() / MIB * MIB, limit, sizeof(limit));
+	tell(l, LOG_LEVEL_WARN, "workers_outgrow_memory", &who,
+	    "runs %u workers, based on the number of CPUs, and memory is limited to %s; add "
+	    "memory, or run fewer with %s",
+	    a->slots_len, limit, l->options.adhoc ? "-n N (workers = N)" : "workers = N");
 }
 
 void

@@ -16,6 +16,14 @@ struct str;
  * each prepared generation. */
 void advice_on_input(struct loop *l, const struct obituary *o);
 
+/* Names the path and the user if a worker of la failed to start, and its `user` may not reach its directory,
+ * its program, or an argument that its last words mention. Logged once for each launch; la may be NULL. */
+void advice_on_access(struct loop *l, struct launch *la, const struct obituary *o);
+
+/* Names the number of workers, the memory limit and `workers` after an OOM kill, if that number comes from the
+ * number of CPUs. Logged once for each launch; la may be NULL. */
+void advice_on_memory(struct loop *l, struct launch *la, const struct obituary *o);
+
 /* Names a command that works if a worker died because Rails or Rack found the PID file of another. */
 void advice_on_pid_file(struct loop *l, const struct obituary *o);
 

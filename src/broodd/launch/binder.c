@@ -22,6 +22,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/launch/environment.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
@@ -295,14 +296,16 @@ void
 binder_hint(struct loop *l, const char *app, const char *last_words)
 {
 	struct launch *la = newest_launch(l, app);
+	const struct app *a = core_find_app(l->core, app);
 	struct log_who who = {.app = app, .slot = -1};
+	bool has_sibling = a && a->alive > 0; /* which may have the port */
 
 	if (!la || la->told_bind)
 		return;
 	if (la->plan.delivery == DELIVERY_NODE_CLUSTER)
 		hint_at_sharing(l, la, &who, last_words);
 	if (la->context.take != TAKE_FDS || la->plan.intercepted ||
-	    (la->listeners_len == 0 && !la->app->listen_none) ||
+	    (la->listeners_len == 0 && !la->app->listen_none && !has_sibling) ||
 	    (!strstr(last_words, "ddress already in use") && !strstr(last_words, "EADDRINUSE")))
 		return;
 	la->told_bind = true;

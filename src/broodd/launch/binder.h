@@ -24,8 +24,8 @@ bool binder_can_load(const struct launch *la, const char *module);
 
 /* Logs an advice if a worker died before it was ready because its address was in use: the program
  * called bind() itself, while the master has that address open and passed it as descriptor 3 and
- * following; or it is a Node program that did not ask the master for it. `last_words` is the last
- * output of the worker. The advice is logged once for each launch. */
+ * following, or while another worker was running; or it is a Node program that did not ask the master for it.
+ * `last_words` is the last output of the worker. The advice is logged once for each launch. */
 void binder_hint(struct loop *l, const char *app, const char *last_words);
 
 /* Warns, once for each launch, that the master may not inspect a thread that called bind(). */

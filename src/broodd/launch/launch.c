@@ -304,6 +304,8 @@ find_program(struct launch *la, bool run_as_root, struct err *e)
 		name = launch_libexec("brood-hello", &hello);
 	r = resolve_program(la, name, &la->program);
 	str_free(&hello);
+	if (r == -ENOENT && strcmp(la->argv[0], LIBEXEC_HELLO) == 0)
+		return err_set(e, r, "the demo, brood-hello, was not found: " LIBEXEC_NEEDS_LLHTTP);
 	if (r == -ENOENT && la->argv == la->app->argv &&
 	    (conf_add_command_hint(la->app, &hint) || add_file_hint(la, &hint) ||
 	        add_package_hint(la, &hint))) {

@@ -9,6 +9,8 @@ struct str;
 
 /* The command of the built-in worker. */
 #define LIBEXEC_HELLO PKGLIBEXECDIR "/brood-hello"
+/* Explains why that program or brood-httpd is missing. */
+#define LIBEXEC_NEEDS_LLHTTP "it is built only with llhttp; install llhttp, and then brood again"
 
 /* Returns the path of brood's file `name`. It looks in the directories of BROOD_LIBEXEC_DIR (a list
  * like PATH), then near the master's own program (a tree that is not installed, or an installation that

@@ -38,6 +38,8 @@ struct launch {
 	struct environment env;
 	bool told_bind;			/* binder_hint() has logged its advice */
 	bool told_input;		/* advice_on_input() has logged its advice */
+	bool told_access;		/* advice_on_access() has logged its advice */
+	bool told_memory;		/* advice_on_memory() has logged its advice */
 	bool told_primary;		/* advice_on_primary() has logged its advice */
 	bool own_port, own_instance;	/* PORT, NODE_APP_INSTANCE named by the configuration */
 	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto

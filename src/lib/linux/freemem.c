@@ -14,7 +14,7 @@
 /* A limit that a cgroup may have. */
 struct limit {
 	const char *controller; /* NULL = version 2 */
-	const char *limit_file, *used_file, *used_label;
+	const char *limit_file, *used_file, *used_label; /* without used_file, nothing is used */
 };
 
 static const struct limit memory_v1 = {
@@ -57,7 +57,7 @@ least_room(const struct limit *h, uint64_t bytes)
 		limit = read_number(dir, h->limit_file, "");
 		if (limit == UINT64_MAX)
 			continue;
-		used = read_number(dir, h->used_file, h->used_label);
+		used = h->used_file ? read_number(dir, h->used_file, h->used_label) : 0;
 		if (used == UINT64_MAX)
 			used = 0; /* an unreadable file is no evidence of a shortage */
 		limit = used < limit ? limit - used : 0;
@@ -73,6 +73,17 @@ freemem_bytes(void)
 
 	(void)procfs_field(PROCFS_ROOT, "meminfo", "MemAvailable:", 10, &kib);
 	return least_room(&memory_v1, least_room(&memory_v2, kib * 1024));
+}
+
+uint64_t
+freemem_limit_bytes(void)
+{
+	struct limit v1 = memory_v1, v2 = memory_v2;
+	uint64_t kib = 0;
+
+	v1.used_file = v2.used_file = NULL;
+	(void)procfs_field(PROCFS_ROOT, "meminfo", "MemTotal:", 10, &kib);
+	return least_room(&v1, least_room(&v2, kib * 1024));
 }
 
 uint64_t

@@ -11,5 +11,7 @@
 uint64_t freemem_bytes(void);
 /* The same, plus the free swap that the cgroups allow. Returns UINT64_MAX if /proc/meminfo cannot be read. */
 uint64_t freemem_with_swap_bytes(void);
+/* Returns the machine's memory in bytes, or the lowest limit of those cgroups. Returns 0 without /proc. */
+uint64_t freemem_limit_bytes(void);
 
 #endif
