@@ -414,7 +414,8 @@ open_to_all() {
 	[ "$(id -u)" = 0 ] || return 0
 	setpriv --reuid 65534 --regid 65534 --clear-groups test -x "$from/broodd" && return 0
 	mkdir -p "$to/src/brood-bind/.libs" "$to/tests/lib"
-	cp "$from"/{brood,broodd,brood-hello} "$to/"
+	cp "$from"/{brood,broodd} "$to/"
+	[ ! -e "$from/brood-hello" ] || cp "$from"/{brood-hello,brood-httpd} "$to/"
 	cp "$from/src/brood-bind/.libs/brood-bind.so" "$to/src/brood-bind/.libs/"
 	cp "$from"/tests/lib/{badworker,pick} "$to/tests/lib/"
 	top_builddir=$to PATH=$to:$to/tests/lib:$PATH
