@@ -39,7 +39,7 @@ main(int argc, char **argv)
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
 	    REFUSE_IF(is_container, SYS_process_vm_readv, EPERM),
-	    REFUSE_IF(is_container || is_docker, SYS_pidfd_getfd, EPERM),
+	    REFUSE_IF(is_container || is_docker, __NR_pidfd_getfd, EPERM),
 	    REFUSE_IF(is_docker, SYS_bpf, EPERM),
 	    REFUSE_IF(is_docker, SYS_clone3, ENOSYS),
 	    REFUSE_IF(is_docker, SYS_io_uring_setup, EPERM),

@@ -57,7 +57,7 @@ facility_try_pidfd_getfd(void)
 {
 	long self = syscall(SYS_pidfd_open, getpid(), 0);
 
-	return self >= 0 && syscall(SYS_pidfd_getfd, self, self, 0) >= 0;
+	return self >= 0 && syscall(__NR_pidfd_getfd, self, self, 0) >= 0;
 }
 
 /* Opening /proc/PID/mem requires the same permission as PTRACE_ATTACH. */

@@ -40,6 +40,11 @@
 #define CASE_SECONDS  120
 #define AS_PORT       9 /* nothing is ever bound to it */
 
+/* closefrom() and close_range() are new in glibc 2.34. */
+#if defined(__GLIBC__) && __GLIBC_MINOR__ >= 34
+#define HAS_CLOSEFROM
+#endif
+
 extern char **environ;
 
 #define CHECK(what)                            \
@@ -740,6 +745,7 @@ closed_by_loop(void)
 	serves(serve("0.0.0.0", port[0]), "127.0.0.1", port[0]);
 }
 
+#ifdef HAS_CLOSEFROM
 static void
 closed_by_closefrom(void)
 {
@@ -765,6 +771,7 @@ closed_by_range(void)
 	CHECK(close_range(5, 4, 0) == -1 && errno == EINVAL);
 	become("ipv4_loopback");
 }
+#endif
 
 static void
 another_on_our_number(void)
@@ -800,8 +807,10 @@ static void
 few_descriptors_2(void)
 {
 	serves(serve("0.0.0.0", port[0]), "127.0.0.1", port[0]);
+#ifdef HAS_CLOSEFROM
 	closefrom(3);
 	serves(serve("0.0.0.0", port[0]), "127.0.0.1", port[0]);
+#endif
 }
 
 static void
@@ -1221,8 +1230,10 @@ static const struct test {
     CASE(two_families_one_listener, "*"),
     SILENT(numbers_are_free, "*"),
     CASE(closed_by_loop, "*"),
+#ifdef HAS_CLOSEFROM
     CASE(closed_by_closefrom, "*"),
     CASE(closed_by_range, "*"),
+#endif
     CASE(another_on_our_number, "*"),
     CASE(claimed_before, NULL),
     CASE(few_descriptors, "*"),
@@ -1305,7 +1316,7 @@ static void __attribute__((noreturn)) execute(
 			CHECK(setenv(number, (snprintf(file, sizeof(file), "%d", ports[i]), file),
 			          1) == 0);
 	}
-	CHECK(close_range(3U + (unsigned)len, ~0U, 0) == 0);
+	CHECK(syscall(__NR_close_range, 3U + (unsigned)len, ~0U, 0) == 0);
 	CHECK(setenv("BROOD_BIND", value, 1) == 0 && setenv("BIND_CASE", t->name, 1) == 0);
 	snprintf(file, sizeof(file), "%s/a b.sock", directory);
 	CHECK(setenv("BIND_PATH", file, 1) == 0);

@@ -192,7 +192,7 @@ START_TEST(no_inet_diag_is_an_errno)
 	int fd;
 
 	port = open_deferring("127.0.0.1", 0, &fd);
-	forbid_call(SYS_pidfd_getfd, -1, EPERM);
+	forbid_call(__NR_pidfd_getfd, -1, EPERM);
 	forbid_call(SYS_socket, AF_NETLINK, errors[_i][0]);
 	ck_assert_int_eq(conns_available(), errors[_i][1]);
 	ck_assert_int_eq(handshakes_note(fd, &h), errors[_i][1]);
@@ -291,7 +291,7 @@ choose(bool by_list)
 {
 	if (!by_list)
 		return;
-	forbid_call(SYS_pidfd_getfd, -1, EPERM);
+	forbid_call(__NR_pidfd_getfd, -1, EPERM);
 	looks = 3;
 }
 

@@ -77,7 +77,7 @@ static const struct {
     {SYS_pidfd_open, -1, ENOSYS, FEATURE_PIDFD_OPEN, FEATURE_NO, "pidfd_open"},
     {SYS_pidfd_open, -1, ENOSYS, FEATURE_PIDFD_EXIT, FEATURE_NO, "pidfd"},
     {SYS_pidfd_open, -1, ENOSYS, FEATURE_PIDFD_GETFD, FEATURE_NO, "pidfd"},
-    {SYS_pidfd_getfd, -1, EPERM, FEATURE_PIDFD_GETFD, FEATURE_NO, "not permitted"},
+    {__NR_pidfd_getfd, -1, EPERM, FEATURE_PIDFD_GETFD, FEATURE_NO, "not permitted"},
     {SYS_epoll_ctl, -1, EINVAL, FEATURE_EPOLL_EXCLUSIVE, FEATURE_NO, "EPOLLEXCLUSIVE"},
     {SYS_epoll_create1, -1, EMFILE, FEATURE_EPOLL_EXCLUSIVE, FEATURE_UNKNOWN, "descriptor"},
     {SYS_setsockopt, -1, ENOPROTOOPT, FEATURE_REUSEPORT_CBPF, FEATURE_NO, "REUSEPORT"},

@@ -1041,6 +1041,10 @@ START_TEST(lines_keep_their_numbers_under_another_master)
 }
 END_TEST
 
+#if defined(__GLIBC__) && __GLIBC_MINOR__ < 33
+#define mallinfo2 mallinfo
+#endif
+
 START_TEST(a_worker_costs_less_than_8_KiB)
 {
 	enum { WORKERS = 100 };

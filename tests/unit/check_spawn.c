@@ -358,7 +358,7 @@ START_TEST(x7_f5_holds_without_close_range)
 	struct spawn_spec spec = spec_of("/bin/sh", argv);
 
 	leak_descriptors(300);
-	forbid_syscall(SYS_close_range, _i ? ENOSYS : EPERM);
+	forbid_syscall(__NR_close_range, _i ? ENOSYS : EPERM);
 	if (_i == 2)
 		forbid_syscall(SYS_getdents64, EPERM);
 	/* dash needs getdents64 for its pattern; the marks are looked at from outside then. */
@@ -380,7 +380,7 @@ END_TEST
 START_TEST(failure_is_told_with_many_descriptors_and_without_close_range)
 {
 	leak_descriptors(300);
-	forbid_syscall(SYS_close_range, ENOSYS);
+	forbid_syscall(__NR_close_range, ENOSYS);
 	assert_exec_fails(in_dir("none"), ENOENT, 127);
 }
 END_TEST

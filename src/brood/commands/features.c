@@ -387,7 +387,7 @@ look_pidfd_getfd(struct feature *f)
 	}
 	pidfd = pidfd_open_process(pid);
 	if (pidfd >= 0)
-		copy = (int)syscall(SYS_pidfd_getfd, pidfd, ends[0], 0);
+		copy = (int)syscall(__NR_pidfd_getfd, pidfd, ends[0], 0);
 	error = pidfd < 0 ? -pidfd : errno;
 	if (pidfd < 0)
 		say_error(f, "pidfds are unavailable", error);

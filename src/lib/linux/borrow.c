@@ -20,7 +20,7 @@ borrow_fd(pid_t pid, int number, ino_t inode, int *ret_fd)
 
 	if (pidfd < 0)
 		return -errno;
-	fd = (int)syscall(SYS_pidfd_getfd, pidfd, number, 0);
+	fd = (int)syscall(__NR_pidfd_getfd, pidfd, number, 0);
 	if (fd < 0)
 		r = errno == EBADF ? -ENOENT : -errno;
 	else if (fstat(fd, &st) != 0)

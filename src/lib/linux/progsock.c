@@ -68,7 +68,7 @@ copy_descriptor(pid_t pid, int number)
 
 	if (pidfd < 0)
 		return -errno;
-	fd = (int)syscall(SYS_pidfd_getfd, pidfd, number, 0);
+	fd = (int)syscall(__NR_pidfd_getfd, pidfd, number, 0);
 	if (fd < 0)
 		fd = -errno;
 	fd_close(&pidfd);

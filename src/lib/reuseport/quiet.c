@@ -338,7 +338,7 @@ look_at_copy(struct quiet_look *k, int fd, uint32_t inode)
 static int
 try_copy(struct quiet_look *k, int number, uint32_t inode)
 {
-	int copy = (int)syscall(SYS_pidfd_getfd, k->pidfd, number, 0), error;
+	int copy = (int)syscall(__NR_pidfd_getfd, k->pidfd, number, 0), error;
 
 	if (copy < 0)
 		return errno == EBADF || errno == ESRCH ? 0 : 1;

@@ -372,7 +372,7 @@ child_close_from(unsigned first)
 {
 	struct rlimit limit;
 
-	if (syscall(SYS_close_range, first, ~0U, 0U) == 0)
+	if (syscall(__NR_close_range, first, ~0U, 0U) == 0)
 		return 0;
 	if (child_close_listed(first) == 0)
 		return 0;

@@ -318,7 +318,7 @@ run_thread(void *unused)
 	atomic_store(&watch.tid, (pid_t)syscall(SYS_gettid));
 	(void)prctl(PR_SET_NAME, LOOPWATCH_THREAD);
 	if (watch.host->unshares_files)
-		(void)syscall(SYS_close_range, 0U, ~0U, CLOSE_RANGE_FLAG);
+		(void)syscall(__NR_close_range, 0U, ~0U, CLOSE_RANGE_FLAG);
 	while (!atomic_load(&watch.is_stopped)) {
 		int64_t wait_ns = check_loop();
 		struct timespec wait = {wait_ns / (1000 * MS_NS), wait_ns % (1000 * MS_NS)};
