@@ -156,7 +156,7 @@ shows_last_words() {
 	rm broken
 	brood deploy
 	run -0 brood why web
-	[[ $output != *"no such table"* ]]
+	[[ $output != *"release command failed"* && $output != *"| no such table"* ]]
 }
 
 @test "a failed migration app shows its last words once, and why repeats them" {
