@@ -195,6 +195,7 @@ listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_
 	    .slots = slots,
 	    .slots_len = slots_len,
 	    .marks = marks,
+	    .resident = &ls->resident,
 	    .sockets = ls->members,
 	    .v6only = ls->v6only,
 	};

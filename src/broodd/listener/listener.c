@@ -69,6 +69,7 @@ listener_free(struct listener_table *t, struct listener *ls)
 		close_socket(ls, &ls->fds[i]);
 	close_socket(ls, &ls->plug[0]);
 	fd_close(&ls->plug[1]);
+	ebpf_resident_done(&ls->resident);
 	HASH_DEL(t->by_key, ls);
 	mem_free(ls->fds);
 	mem_free(ls->places);

@@ -34,6 +34,7 @@
 #include "lib/conf/socketplan.h"
 #include "lib/util/hash.h"
 #include "lib/conf/conf.h"
+#include "lib/reuseport/ebpf.h"
 #include "lib/reuseport/steer.h"
 
 struct err;
@@ -71,6 +72,7 @@ struct listener {
 					 * socket */
 	uint64_t program; /* STEERED: identifies the one that is attached; 0 = another,
 					 * LISTENER_FIRST_PROGRAM = that of a new group */
+	struct ebpf_resident resident;	/* STEERED */
 	bool v6only;
 	bool nonblocking;
 	bool inherited;			/* from the service manager, so the master never removes

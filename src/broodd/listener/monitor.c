@@ -279,11 +279,10 @@ int
 monitor_flush(struct loop *l, struct listener *ls, unsigned i, const int *readers,
     unsigned readers_len)
 {
-	struct ebpf_migration migration = {.map = -1};
 	int r = 0;
 
 	if (ebpf_can_migrate())
-		r = ebpf_migration_begin(&migration, ls->fds[i], readers, readers_len);
+		r = ebpf_migration_begin(ls->fds[i], readers, readers_len);
 	if (r < 0)
 		return r;
 	r = queue_flush(ls->fds[i], readers, readers_len, ls->backlog);
@@ -295,7 +294,7 @@ monitor_flush(struct loop *l, struct listener *ls, unsigned i, const int *reader
 	}
 	ls->program = 0;
 	l->balancer->steer(l, ls);
-	ebpf_migration_end(&migration);
+	ebpf_migration_end();
 	return r;
 }
 

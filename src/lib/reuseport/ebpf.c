@@ -17,12 +17,13 @@
 #include <unistd.h>
 
 #include "lib/util/fd.h"
+#include "lib/util/fnv.h"
 #include "lib/reuseport/steer.h"
 
 #define SELECT_OR_MIGRATE 40 /* BPF_SK_REUSEPORT_SELECT_OR_MIGRATE, which older headers lack */
 
 #define EACH_MAX      2 /* instructions for a classic one */
-#define COUNT_MAX     18 /* and for the one that counts */
+#define COUNT_MAX     32 /* and for those that count or read a list */
 #define RANDOM_NUMBER ((uint32_t)(SKF_AD_OFF + SKF_AD_RANDOM))
 #define CPU_NUMBER    ((uint32_t)(SKF_AD_OFF + SKF_AD_CPU))
 #define IFINDEX       ((uint32_t)(SKF_AD_OFF + SKF_AD_IFINDEX))
@@ -40,6 +41,7 @@ struct translation {
 	unsigned len;
 	unsigned places[STEER_PROGRAM_MAX]; /* in out, of each classic instruction */
 	int counter; /* descriptor of a map with one value */
+	int lists; /* the same, for struct ebpf_lists; -1 = none */
 	uint32_t start;
 };
 
@@ -67,6 +69,14 @@ set_offset(struct translation *t, int n)
 	t->out[t->len - 1].off = (int16_t)n;
 }
 
+/* Points register 1 at an offset into the only value of a map. */
+static void
+put_map_address(struct translation *t, int map, uint32_t offset)
+{
+	put(t, BPF_LD | BPF_DW | BPF_IMM, BPF_REG_1, BPF_PSEUDO_MAP_VALUE, (uint32_t)map);
+	put(t, 0, 0, 0, offset); /* the second half of that instruction */
+}
+
 /* Loads the sequence number of the packet, which is a random one in each first packet of a connection. */
 static void
 put_sequence_number(struct translation *t)
@@ -88,8 +98,7 @@ static void
 put_count(struct translation *t)
 {
 	put_sequence_number(t);
-	put(t, BPF_LD | BPF_DW | BPF_IMM, BPF_REG_1, BPF_PSEUDO_MAP_VALUE, (uint32_t)t->counter);
-	put(t, 0, 0, 0, 0); /* the second half of that one */
+	put_map_address(t, t->counter, 0);
 	put(t, BPF_LDX | BPF_W | BPF_MEM, BPF_REG_2, BPF_REG_1, 0);
 	set_offset(t, LAST_NUMBER);
 	put(t, BPF_JMP32 | BPF_JEQ | BPF_X, BPF_REG_2, BPF_REG_0, 0);
@@ -130,6 +139,19 @@ translate_one(struct translation *t, const struct sock_filter *in, unsigned next
 	case BPF_ALU | BPF_MUL | BPF_K:
 	case BPF_ALU | BPF_RSH | BPF_K:
 		put(t, in->code, ACCUMULATOR, 0, in->k);
+		return true;
+	case EBPF_MODULO:
+		put_map_address(t, t->lists, in->k);
+		put(t, BPF_LDX | BPF_H | BPF_MEM, BPF_REG_1, BPF_REG_1, 0);
+		put(t, in->code, ACCUMULATOR, BPF_REG_1, 0);
+		return true;
+	case EBPF_LOOK_UP:
+		put_map_address(t, t->lists, in->k);
+		put(t, BPF_ALU64 | BPF_AND | BPF_K, ACCUMULATOR, 0,
+		    EBPF_LIST_LEN - 1); /* for the verifier */
+		put(t, BPF_ALU64 | BPF_LSH | BPF_K, ACCUMULATOR, 0, 1);
+		put(t, BPF_ALU64 | BPF_ADD | BPF_X, BPF_REG_1, ACCUMULATOR, 0);
+		put(t, BPF_LDX | BPF_H | BPF_MEM, ACCUMULATOR, BPF_REG_1, 0);
 		return true;
 	case BPF_ALU | BPF_XOR | BPF_X:
 		put(t, in->code, ACCUMULATOR, INDEX, 0);
@@ -217,52 +239,97 @@ is_random(const struct sock_filter *code, unsigned len)
 	return false;
 }
 
-/* Attaches and closes a program. A negative errno in its place is passed on. */
+/* Stores *value under key, or deletes the entry if value is NULL. */
 static int
-attach_loaded(int fd, int program)
+set_entry(int map, uint32_t key, const void *value)
 {
-	int r = 0;
+	union bpf_attr attr;
 
-	if (program < 0)
-		return program;
+	memset(&attr, 0, sizeof(attr));
+	attr.map_fd = (uint32_t)map;
+	attr.key = (uint64_t)(uintptr_t)&key;
+	attr.value = (uint64_t)(uintptr_t)value;
+	return bpf(value ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attr);
+}
+
+static int
+attach_program(int fd, int program)
+{
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_REUSEPORT_EBPF, &program, sizeof(program)) < 0)
-		r = -errno;
-	fd_close(&program);
-	return r;
+		return -errno;
+	return 0;
 }
 
+static bool forbidden; /* the kernel has refused a program with EPERM */
+
+/* Returns the descriptor of the program, or a negative errno. */
 static int
-attach(int fd, struct translation *t, const struct sock_filter *code, unsigned len)
+load_classic(const struct sock_filter *code, unsigned len, int lists)
 {
-	int r = translate(t, code, len);
-
-	return r < 0 ? r : attach_loaded(fd, load(t->out, t->len, BPF_PROG_TYPE_SOCKET_FILTER, 0));
-}
-
-int
-ebpf_attach(int fd, const struct sock_filter *code, unsigned len)
-{
-	static bool forbidden;
 	static struct translation t; /* too large for the stack */
 	int r = 0;
 
 	if (forbidden || len > STEER_PROGRAM_MAX)
 		return forbidden ? -EPERM : -E2BIG;
 	t.counter = -1;
+	t.lists = lists;
 	t.start = 0;
 	if (is_random(code, len)) {
-		/* The master attaches another program whenever a worker comes or goes. Each begins at another target, or
-		 * the first one would get more than the others. */
+		/* Each program begins at another target, or the first would get more than the others. */
 		if (getrandom(&t.start, sizeof(t.start), GRND_NONBLOCK) < 0)
 			t.start = 0;
 		t.counter = make_map(BPF_MAP_TYPE_ARRAY, COUNT_SIZE, 1);
 		r = t.counter < 0 ? t.counter : 0;
 	}
 	if (r == 0)
-		r = attach(fd, &t, code, len);
+		r = translate(&t, code, len);
+	if (r == 0)
+		r = load(t.out, t.len, BPF_PROG_TYPE_SOCKET_FILTER, 0);
 	forbidden = r == -EPERM;
 	fd_close(&t.counter);
 	return r;
+}
+
+int
+ebpf_attach(int fd, const struct sock_filter *code, unsigned len)
+{
+	int program = load_classic(code, len, -1);
+	int r = program < 0 ? program : attach_program(fd, program);
+
+	fd_close(&program);
+	return r;
+}
+
+void
+ebpf_resident_done(struct ebpf_resident *r)
+{
+	if (r->hash == 0)
+		return;
+	fd_close(&r->program);
+	fd_close(&r->map);
+	r->hash = 0;
+}
+
+int
+ebpf_attach_resident(struct ebpf_resident *r, int fd, const struct sock_filter *code, unsigned len,
+    const struct ebpf_lists *lists)
+{
+	uint64_t hash = fnv_add(FNV_BEGIN, code, len * sizeof(*code)) | 1;
+	int error;
+
+	if (hash != r->hash) {
+		ebpf_resident_done(r);
+		r->hash = hash;
+		r->map = forbidden ? -EPERM : make_map(BPF_MAP_TYPE_ARRAY, sizeof(*lists), 1);
+		r->program = r->map < 0 ? r->map : load_classic(code, len, r->map);
+	}
+	error = r->program < 0 ? r->program : set_entry(r->map, 0, lists);
+	/* A migration may have attached its own program in the meantime. */
+	if (error == 0)
+		error = attach_program(fd, r->program);
+	if (error < 0)
+		ebpf_resident_done(r);
+	return error;
 }
 
 int
@@ -286,18 +353,27 @@ ebpf_check(void)
 
 /* --- moving a queue ------------------------------------------------------------------------- */
 
-/* key = random() % len; sk_select_reuseport(context, map, &key, 0); return SK_PASS; */
+/* All groups share one program, since they move their queues one after the other. */
+static struct {
+	int program, sockets, count; /* descriptors; count is a map with one value */
+	uint32_t len; /* entries in sockets */
+} selector = {-1, -1, -1, 0};
+
+/* key = random() % count[0]; sk_select_reuseport(context, sockets, &key, 0); return SK_PASS; */
 static int
-load_selector(int map, unsigned len)
+load_selector(int sockets, int count)
 {
 	const struct bpf_insn code[] = {
 	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_6, BPF_REG_1, 0, 0},
 	    {BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_prandom_u32},
-	    {BPF_ALU | BPF_MOD | BPF_K, BPF_REG_0, 0, 0, (int32_t)len},
+	    {BPF_LD | BPF_DW | BPF_IMM, BPF_REG_1, BPF_PSEUDO_MAP_VALUE, 0, count},
+	    {0, 0, 0, 0, 0}, /* the second half of that instruction */
+	    {BPF_LDX | BPF_W | BPF_MEM, BPF_REG_1, BPF_REG_1, 0, 0},
+	    {BPF_ALU | BPF_MOD | BPF_X, BPF_REG_0, BPF_REG_1, 0, 0},
 	    {BPF_STX | BPF_W | BPF_MEM, BPF_REG_10, BPF_REG_0, -4, 0},
 	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_1, BPF_REG_6, 0, 0},
-	    {BPF_LD | BPF_DW | BPF_IMM, BPF_REG_2, BPF_PSEUDO_MAP_FD, 0, map},
-	    {0, 0, 0, 0, 0}, /* the second half of that instruction */
+	    {BPF_LD | BPF_DW | BPF_IMM, BPF_REG_2, BPF_PSEUDO_MAP_FD, 0, sockets},
+	    {0, 0, 0, 0, 0},
 	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_3, BPF_REG_10, 0, 0},
 	    {BPF_ALU64 | BPF_ADD | BPF_K, BPF_REG_3, 0, 0, -4},
 	    {BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_4, 0, 0, 0},
@@ -311,50 +387,45 @@ load_selector(int map, unsigned len)
 }
 
 static int
-make_socket_map(void)
+open_selector(void)
 {
-	return make_map(BPF_MAP_TYPE_REUSEPORT_SOCKARRAY, sizeof(uint32_t), EBPF_READERS_MAX);
-}
+	int r = selector.sockets =
+	    make_map(BPF_MAP_TYPE_REUSEPORT_SOCKARRAY, sizeof(uint32_t), EBPF_READERS_MAX);
 
-/* Stores *socket under key, or deletes the entry if socket is NULL. */
-static int
-set_entry(int map, uint32_t key, const int *socket)
-{
-	union bpf_attr attr;
-
-	memset(&attr, 0, sizeof(attr));
-	attr.map_fd = (uint32_t)map;
-	attr.key = (uint64_t)(uintptr_t)&key;
-	attr.value = (uint64_t)(uintptr_t)socket;
-	return bpf(socket ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attr);
-}
-
-int
-ebpf_migration_begin(struct ebpf_migration *ret, int fd, const int *readers, unsigned len)
-{
-	struct ebpf_migration m = {.map = make_socket_map()};
-	int r;
-
-	if (m.map < 0)
-		return m.map;
-	/* A socket that two workers share is listed twice, and the kernel takes it only once. */
-	for (unsigned i = 0; i < len; i++)
-		m.len += set_entry(m.map, m.len, &readers[i]) == 0;
-	r = m.len > 0 ? attach_loaded(fd, load_selector(m.map, m.len)) : -EINVAL;
-	if (r < 0)
-		ebpf_migration_end(&m);
-	else
-		*ret = m;
+	if (r >= 0)
+		r = selector.count = make_map(BPF_MAP_TYPE_ARRAY, sizeof(selector.len), 1);
+	if (r >= 0)
+		r = selector.program = load_selector(selector.sockets, selector.count);
+	if (r >= 0)
+		return 0;
+	fd_close(&selector.sockets);
+	fd_close(&selector.count);
 	return r;
 }
 
-/* A socket can be in one map only, and the kernel frees a closed map later. */
+/* A socket can be in only one map, so none may stay here for the next master to trip over. */
 void
-ebpf_migration_end(struct ebpf_migration *m)
+ebpf_migration_end(void)
 {
-	while (m->len > 0)
-		(void)set_entry(m->map, --m->len, NULL); /* a closed socket has left by itself */
-	fd_close(&m->map);
+	while (selector.len > 0)
+		(void)set_entry(
+		    selector.sockets, --selector.len, NULL); /* a closed one has left by itself */
+}
+
+int
+ebpf_migration_begin(int fd, const int *readers, unsigned len)
+{
+	int r;
+
+	/* A socket that two workers share is listed twice, and the kernel takes it only once. */
+	for (unsigned i = 0; i < len; i++)
+		selector.len += set_entry(selector.sockets, selector.len, &readers[i]) == 0;
+	r = selector.len > 0 ? set_entry(selector.count, 0, &selector.len) : -EINVAL;
+	if (r == 0)
+		r = attach_program(fd, selector.program);
+	if (r < 0)
+		ebpf_migration_end();
+	return r;
 }
 
 /* Kernels before 5.14 accept any attach type for these programs, but lack the sysctl that came with
@@ -363,17 +434,12 @@ bool
 ebpf_can_migrate(void)
 {
 	static enum { UNKNOWN, YES, NO } answer;
-	int map, program;
+	int r;
 
 	if (answer != UNKNOWN)
 		return answer == YES;
-	map = access("/proc/sys/net/ipv4/tcp_migrate_req", F_OK) == 0 ? make_socket_map() : -EPERM;
-	program = map < 0 ? map : load_selector(map, 1);
-	if (program != -EMFILE && program != -ENFILE && program != -ENOMEM)
-		answer = program >= 0 ? YES : NO;
-	if (program >= 0)
-		fd_close(&program);
-	if (map >= 0)
-		fd_close(&map);
+	r = access("/proc/sys/net/ipv4/tcp_migrate_req", F_OK) == 0 ? open_selector() : -EPERM;
+	if (r != -EMFILE && r != -ENFILE && r != -ENOMEM)
+		answer = r == 0 ? YES : NO;
 	return answer == YES;
 }

@@ -14,6 +14,7 @@
 
 #include <linux/filter.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* Attaches the classic program of len instructions to the SO_REUSEPORT group of fd, with a counter in the place of its
  * random number. Returns 0; -EPERM if the kernel does not allow it, and then without asking it again; -E2BIG for more
@@ -24,22 +25,42 @@ int ebpf_attach(int fd, const struct sock_filter *code, unsigned len);
  * count as locked memory there, whose limit can be used up at any time. */
 int ebpf_check(void);
 
-#define EBPF_READERS_MAX 16
+#define EBPF_LIST_LEN 256 /* a power of two */
 
-/* The sockets that receive the connections of a group while a queue is being moved. */
-struct ebpf_migration {
-	int map; /* descriptor */
-	unsigned len;
+/* What a resident program reads from its map. It may see a mixture of old and new values, so every entry must
+ * be valid, even beyond the end of its list. */
+struct ebpf_lists {
+	uint16_t targets[EBPF_LIST_LEN], slots[EBPF_LIST_LEN], targets_len;
 };
+
+/* Two more instructions for such a program. Their k is an offset into struct ebpf_lists. */
+#define EBPF_LOOK_UP (BPF_LD | BPF_H | BPF_MEM) /* A = (the list at k)[A] */
+#define EBPF_MODULO  (BPF_ALU | BPF_MOD | BPF_X) /* A %= the value at k */
+
+/* A program that stays loaded while its lists change. All zero is none. */
+struct ebpf_resident {
+	uint64_t hash; /* of its code */
+	int program, map; /* descriptors */
+};
+
+/* Like ebpf_attach(), but if r already holds this code, only the lists are written. That takes microseconds,
+ * where the kernel's verifier takes hundreds. Use one r for each group. */
+int ebpf_attach_resident(struct ebpf_resident *r, int fd, const struct sock_filter *code,
+    unsigned len, const struct ebpf_lists *lists);
+/* Closes the descriptors. The group keeps its program. */
+void ebpf_resident_done(struct ebpf_resident *r);
+
+#define EBPF_READERS_MAX 16
 
 /* Replaces the program of the group of fd with one that sends connections to the readers at random: new
  * ones, and those in the queue of a member that is shut down, whatever net.ipv4.tcp_migrate_req says.
- * readers: 1 to EBPF_READERS_MAX listening members of the group. Needs Linux 5.14. Returns 0, and then the
+ * readers: 1 to EBPF_READERS_MAX listening members of the group. Needs ebpf_can_migrate(). Returns 0, and then the
  * caller attaches its own program again before it calls ebpf_migration_end(); or a negative errno, and then
- * nothing has changed. */
-int ebpf_migration_begin(struct ebpf_migration *ret, int fd, const int *readers, unsigned len);
-void ebpf_migration_end(struct ebpf_migration *m);
-/* Returns true if the kernel loads such a program for this process. It is asked only once. */
+ * nothing has changed. Only one migration may be under way at a time. */
+int ebpf_migration_begin(int fd, const int *readers, unsigned len);
+void ebpf_migration_end(void);
+/* Returns true if the kernel loads such a program for this process, which needs Linux 5.14. The
+ * program then stays loaded, and takes three descriptors. */
 bool ebpf_can_migrate(void);
 
 #endif

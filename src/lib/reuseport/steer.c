@@ -52,6 +52,7 @@ struct program {
 	struct sock_filter *code;
 	unsigned len;
 	bool full;
+	bool reads_map; /* the lists are in a struct ebpf_lists, not in the code */
 	unsigned to_table[TO_TABLE_MAX]; /* jumps to the next part */
 	unsigned to_table_len;
 };
@@ -108,10 +109,15 @@ end_part(struct program *p)
 	p->to_table_len = 0;
 }
 
-/* Returns list[accumulator], which is known to be less than len. */
+/* Returns list[accumulator], which is known to be less than len. map_offset: of the list in the map. */
 static void
-emit_list(struct program *p, const uint16_t *list, unsigned len)
+emit_list(struct program *p, const uint16_t *list, unsigned len, uint32_t map_offset)
 {
+	if (p->reads_map) {
+		emit(p, EBPF_LOOK_UP, map_offset);
+		emit(p, BPF_RET | BPF_A, 0);
+		return;
+	}
 	for (unsigned begin = 0, end; begin < len && !p->full; begin = end) {
 		uint32_t offset = (uint32_t)list[begin] - begin; /* wraps, and the addition back */
 
@@ -206,7 +212,8 @@ emit_names(struct program *p, const struct steer_spec *spec)
 	} else {
 		if (spec->slots_len < raw)
 			need_less(p, spec->slots_len);
-		emit_list(p, spec->slots, spec->slots_len < raw ? spec->slots_len : raw);
+		emit_list(p, spec->slots, spec->slots_len < raw ? spec->slots_len : raw,
+		    offsetof(struct ebpf_lists, slots));
 	}
 	end_part(p);
 }
@@ -254,7 +261,7 @@ emit_hash(struct program *p)
 static void
 emit_table(struct program *p, const struct steer_spec *spec)
 {
-	if (spec->targets_len > 1) {
+	if (spec->targets_len > 1 || p->reads_map) {
 		switch (spec->by) {
 		case STEER_BY_RANDOM:
 			load(p, BPF_W, SKF_AD_OFF + SKF_AD_RANDOM);
@@ -266,9 +273,12 @@ emit_table(struct program *p, const struct steer_spec *spec)
 			load(p, BPF_W, SKF_AD_OFF + SKF_AD_CPU);
 			break;
 		}
-		emit(p, BPF_ALU | BPF_MOD | BPF_K, spec->targets_len);
+		if (p->reads_map)
+			emit(p, EBPF_MODULO, offsetof(struct ebpf_lists, targets_len));
+		else
+			emit(p, BPF_ALU | BPF_MOD | BPF_K, spec->targets_len);
 	}
-	emit_list(p, spec->targets, spec->targets_len);
+	emit_list(p, spec->targets, spec->targets_len, offsetof(struct ebpf_lists, targets));
 }
 
 static bool
@@ -280,10 +290,10 @@ all_below(const uint16_t *list, unsigned len, unsigned sockets)
 	return true;
 }
 
-int
-steer_compile(const struct steer_spec *spec, struct sock_filter *prog)
+static int
+compile(const struct steer_spec *spec, struct sock_filter *prog, bool reads_map)
 {
-	struct program p = {.code = prog};
+	struct program p = {.code = prog, .reads_map = reads_map};
 
 	if (spec->targets_len == 0 || !all_below(spec->targets, spec->targets_len, spec->sockets) ||
 	    !all_below(spec->slots, spec->slots_len, spec->sockets))
@@ -297,6 +307,32 @@ steer_compile(const struct steer_spec *spec, struct sock_filter *prog)
 		emit_names(&p, spec);
 	emit_table(&p, spec);
 	return p.full ? -E2BIG : (int)p.len;
+}
+
+int
+steer_compile(const struct steer_spec *spec, struct sock_filter *prog)
+{
+	return compile(spec, prog, false);
+}
+
+/* At a traffic peak, the targets change with every connection. Those of a single worker or a sticky app do not. */
+static bool
+attach_resident(int fd, const struct steer_spec *spec, struct sock_filter *code)
+{
+	struct ebpf_lists lists = {.targets_len = (uint16_t)spec->targets_len};
+	int len;
+
+	if (!spec->resident || spec->by == STEER_BY_SOURCE || spec->slots_len < 2 ||
+	    spec->slots_len > EBPF_LIST_LEN || spec->targets_len > EBPF_LIST_LEN)
+		return false;
+	len = compile(spec, code, true);
+	if (len < 0)
+		return false;
+	for (unsigned i = 0; i < EBPF_LIST_LEN; i++) {
+		lists.targets[i] = spec->targets[i % spec->targets_len];
+		lists.slots[i] = spec->slots[i % spec->slots_len];
+	}
+	return ebpf_attach_resident(spec->resident, fd, code, (unsigned)len, &lists) == 0;
 }
 
 /* Only programs of eBPF may be replaced on this kernel. */
@@ -323,8 +359,11 @@ steer_attach(int fd, const struct steer_spec *spec)
 {
 	struct sock_filter code[STEER_PROGRAM_MAX];
 	struct sock_fprog program = {.filter = code};
-	int len = steer_compile(spec, code);
+	int len;
 
+	if (attach_resident(fd, spec, code))
+		return 0;
+	len = steer_compile(spec, code);
 	if (len < 0)
 		return len;
 	if (needs_ebpf)

@@ -14,6 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct ebpf_resident;
+
 enum steer_by {
 	STEER_BY_RANDOM, /* or in turn, where the kernel allows it (lib/reuseport/ebpf.h) */
 	STEER_BY_SOURCE, /* hash of the source address: the same client, the same entry */
@@ -49,6 +51,8 @@ struct steer_spec {
 	const uint16_t *slots; /* slot -> index in use, for connections to one slot */
 	unsigned slots_len;
 	const struct steer_marks *marks; /* or NULL */
+	struct ebpf_resident
+	    *resident; /* where steer_attach() may keep the program loaded, or NULL */
 	unsigned sockets; /* in the group */
 	bool v6only;
 };
