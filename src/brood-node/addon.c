@@ -148,6 +148,16 @@ take_longest_turn(void *env, void *call)
 	return ms;
 }
 
+/* noteResponse() */
+static void *
+note_response(void *env, void *call)
+{
+	(void)env;
+	(void)call;
+	loopwatch_progress();
+	return NULL;
+}
+
 static void
 on_prepare(uv_prepare_t *prepare)
 {
@@ -196,5 +206,7 @@ napi_register_module_v1(void *env, void *exports)
 	node.turn_began_ns = loopwatch_busy_ns();
 	if (napi_create_function(env, NULL, 0, take_longest_turn, NULL, &function) == 0)
 		(void)napi_set_named_property(env, exports, "takeLongestTurnMs", function);
+	if (napi_create_function(env, NULL, 0, note_response, NULL, &function) == 0)
+		(void)napi_set_named_property(env, exports, "noteResponse", function);
 	return exports;
 }

@@ -248,6 +248,23 @@ report_blocked(int64_t ms)
 	return notify_master(text);
 }
 
+/* The coarse clock limits the cost to one precise reading for each tick of the kernel. */
+void
+loopwatch_progress(void)
+{
+	static struct timespec last;
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	if (now.tv_nsec == last.tv_nsec && now.tv_sec == last.tv_sec)
+		return;
+	last = now;
+	if (loopwatch_busy_ns() - atomic_load(&watch.turn_ns) < BLOCKED_NS / 4)
+		return;
+	(void)loopwatch_turn();
+	(void)report_blocked(0); /* the next response tries again */
+}
+
 /* Returns true while the turn may be long only because its thread is waiting for a CPU. Its stack
  * would then show code that is not at fault. */
 static bool
