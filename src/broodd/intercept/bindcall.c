@@ -17,6 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "lib/bindmatch/match.h"
 #include "lib/bindmatch/sockopts.h"
 #include "broodd/core/model/cluster.h"
@@ -219,17 +220,36 @@ add_lease(const struct inquiry *q, struct listener *ls, bool named, bool inherit
 	leases_add(q->p, &lease);
 }
 
+/* Returns true if another worker with the same command is listening on the socket fd. */
+static bool
+has_copy_on(const struct inquiry *q, int fd)
+{
+	for (const struct worker *w = q->l->core->workers; w; w = w->by_id.next) {
+		const struct proc *p =
+		    w->app == q->w->app && w != q->w ? procs_find(q->l, w->id) : NULL;
+
+		for (const struct lease *x = p ? p->leases : NULL; x; x = x->next)
+			if (listener_fd(x->listener, worker_home(w), w->seat) == fd &&
+			    words_are_equal(w->generation->conf->argv, q->la->app->argv))
+				return true;
+	}
+	return false;
+}
+
 /* Makes fd replace the program's socket. Returns false if the call fails instead. */
 static bool
 replace_socket(const struct inquiry *q, int fd, bool reset, struct bindcall_answer *ret)
 {
+	bool is_nonblocking = fcntl(q->socket.fd, F_GETFL) & O_NONBLOCK;
 	struct sockopts options;
 
 	ret->word.error = -progsock_copy_watches(&q->socket, &q->uses, fd);
 	if (ret->word.error != 0)
 		return false;
-	/* Both descriptors are the master's, so fcntl() cannot fail. */
-	(void)fd_set_nonblocking(fd, (fcntl(q->socket.fd, F_GETFL) & O_NONBLOCK) != 0);
+	/* All users of a socket share O_NONBLOCK, and many programs set it only after bind(). Clearing it
+	 * until then would leave the other workers hanging in accept() (R13). */
+	if (is_nonblocking || !has_copy_on(q, fd))
+		(void)fd_set_nonblocking(fd, is_nonblocking); /* cannot fail: fd is the master's */
 	sockopts_read(q->socket.fd, &options);
 	sockopts_write(&options, fd, reset);
 	ret->fd = fd;

@@ -20,6 +20,7 @@
 #include "lib/conf/conftext.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "lib/util/words.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
@@ -194,16 +195,6 @@ describe(const struct loop *l, struct launch *launch)
 	};
 }
 
-static bool
-is_same_command(char *const *a, char *const *b)
-{
-	if (!a || !b)
-		return a == b;
-	while (*a && *b && strcmp(*a, *b) == 0)
-		a++, b++;
-	return !*a && !*b;
-}
-
 /* Returns how the saved app used its offer, or NULL if that says nothing about this start. */
 static const struct offer_use *
 recall_offer_use(const struct loop *l, const struct conf_app *app)
@@ -214,7 +205,7 @@ recall_offer_use(const struct loop *l, const struct conf_app *app)
 	if (!saved || !saved->offer.is_known || l->options.is_deploy || !app->offer ||
 	    !before->offer || strcmp(before->offer->key, app->offer->key) != 0)
 		return NULL;
-	return is_same_command(before->argv, app->argv) ? &saved->offer : NULL;
+	return words_are_equal(before->argv, app->argv) ? &saved->offer : NULL;
 }
 
 int

@@ -22,6 +22,9 @@ void words_insert(struct words *w, size_t at, const char *word);
 /* Those of `from` from the i-th on. */
 void words_add_from(struct words *w, const struct words *from, size_t i);
 
+/* Compares two NULL-terminated lists, either of which may be NULL. */
+bool words_are_equal(char *const *a, char *const *b);
+
 /* What stands between words. */
 bool words_is_blank(char c);
 
