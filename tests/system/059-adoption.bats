@@ -65,6 +65,18 @@ policy_of() {
 	shut_down
 }
 
+@test "kill -9: a worker that the master had paused to move its queue continues" {
+	web
+	[ "$(app .steering)" = serve ] || skip "unavailable: steering"
+	retry_until 20 keeper_knows web
+	worker=$(ctl pid web.0)
+	kill -STOP "$worker"
+	retry_until 20 grep -q ') T ' "/proc/$worker/stat"
+	replace_master
+	retry_until 20 is_asleep "$worker"
+	shut_down
+}
+
 @test "kill -9: workers that die before and after the next master comes are replaced, with their reason" {
 	web "restart_delay = 10ms"
 	retry_until 20 keeper_knows web

@@ -5,6 +5,7 @@
 #include "broodd/upgrade/takeover.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,9 +35,11 @@
 #include "broodd/output/output.h"
 #include "broodd/worker/adopted.h"
 #include "broodd/intercept/interception.h"
+#include "broodd/worker/foreign.h"
 #include "broodd/worker/orphans.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
+#include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
 /* --- options -------------------------------------------------------------------------------- */
@@ -231,6 +234,18 @@ tell_takeover(struct loop *l, const json_t *record)
 		    (int)l->ctl.pid);
 }
 
+/* The last master may have been killed while it had frozen a worker to move its queue. */
+static void
+thaw_workers(struct loop *l)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		const struct proc *p = procs_find(l, w->id);
+
+		if (p && worker_is_steered(w) && proc_is_stopped(p->pid))
+			foreign_signal(p, SIGCONT, true);
+	}
+}
+
 /* Ends what a killed master had begun after its last record, and the stop that it was at. */
 static void
 clean_up(struct loop *l, const json_t *record)
@@ -238,6 +253,7 @@ clean_up(struct loop *l, const json_t *record)
 	struct event ev = {.kind = EVENT_SHUTDOWN, .shutdown = {.mode = SHUTDOWN_GRACEFUL}};
 
 	rundir_sign_lock(l->options.lock_fd);
+	thaw_workers(l);
 	orphans_stop(l);
 	if (json_is_true(json_object_get(json_object_get(record, "master"), "stops")))
 		loop_step(l, &ev);
