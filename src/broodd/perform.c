@@ -269,7 +269,8 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_KICK:
 		break; /* rescue_after_action() does the work */
 	case ACTION_REDISTRIBUTE:
-		queues_redistribute(l, a);
+		if (queues_redistribute(l, a))
+			recovery_hurry(l);
 		break;
 	case ACTION_WATCH:
 		draining_begin(l, a);
@@ -309,6 +310,8 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_NOTE:
 		tell_note(l, a, release_of(a));
 		stacks_on_note(l, a);
+		if (a->note.kind == NOTE_STALLED)
+			queues_settle(l, a->app);
 		if (a->note.kind == NOTE_APP_STOPPED)
 			ports_on_stopped(l, a->app);
 		break;

@@ -38,13 +38,20 @@ look_at_queues(struct sim *s, const char *name)
 	slots = a->slots_len < SLOTS_MAX ? a->slots_len : SLOTS_MAX;
 	for (unsigned i = 0; i < slots; i++) {
 		for (unsigned k = 0; k < 2; k++) {
-			if (is_read(s, a, i, k) && chance(s, 90))
+			unsigned accepted = 0;
+
+			if (is_read(s, a, i, k) && chance(s, 90)) {
+				accepted = s->queue_told[app][i][k];
 				s->queue[app][i][k] = 0;
+			}
 			if (s->queue[app][i][k] < s->queue_told[app][i][k])
 				s->accepted_at[app] = s->now;
 			s->queue_told[app][i][k] = s->queue[app][i][k];
-			items[ev.queues.len++] = (struct queue_sample){
-			    .slot = i, .seat = k, .len = s->queue[app][i][k], .limit = 32};
+			items[ev.queues.len++] = (struct queue_sample){.slot = i,
+			    .seat = k,
+			    .len = s->queue[app][i][k],
+			    .limit = 32,
+			    .accepted = accepted};
 		}
 	}
 	ev.queues.items = items;

@@ -171,8 +171,8 @@ migrations() {
 BLOCKING = 1
 SERVICE_MS = 200"
 	start_in_own_network 1
-	# Three clients at a time, so that one is queued. If both workers had a queue, neither would count
-	# as stalled.
+	# Three clients at a time, so that one is queued. If both workers had a queue, neither queue
+	# would move.
 	was_rescued() {
 		ask_in_background 3
 		wait "${CLIENTS[@]: -3}"
@@ -261,7 +261,7 @@ stall_after = 10s"
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-@test "R7 when all look stalled, none is" {
+@test "R7 workers still get connections when all are stalled" {
 	web_conf 3
 	start_master
 	mapfile -t pids < <(app '.slots[].worker.pid')

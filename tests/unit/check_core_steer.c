@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/core/life/health.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "core_support.h"
 
@@ -26,20 +27,25 @@ setup(void)
 static void
 configure(unsigned workers, int cookie)
 {
-	const struct core_target t = {.workers = workers, .plan = plan_for(STEERED)};
+	const struct core_target t = {
+	    .workers = workers, .plan = plan_for(STEERED), .moves_queues = true};
 
 	configure_as(t, cookie, (request_id)cookie + 1);
 }
 
-/* One look: lens[i] connections wait at seat 0 of slot i. */
+/* One look: lens[i] connections wait at seat 0 of slot i. Those that are gone were accepted. */
 static void
 look(const unsigned *lens, unsigned n)
 {
 	struct queue_sample items[8];
 	struct event ev = {.kind = EVENT_QUEUES, .app = "web"};
 
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++) {
+		unsigned before = core->apps->slots[i]->queue_len[0];
+
 		items[i] = (struct queue_sample){.slot = i, .seat = 0, .len = lens[i], .limit = 128};
+		items[i].accepted = before > lens[i] ? before - lens[i] : 0;
+	}
 	ev.queues.items = items;
 	ev.queues.len = n;
 	now += MS;
@@ -278,11 +284,13 @@ START_TEST(queue_that_never_gets_shorter_is_stalled_and_gone_round)
 	look((unsigned[]){4, 0, 0}, 3);
 	ck_assert_str_eq(table(), "1.0 2.0");
 	ck_assert(!has_note(NOTE_STALLED)); /* it may be short */
-	ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
+	ck_assert_ptr_null(find(ACTION_PROBE)); /* its clients are the test */
 	/* R4: given to the others only a look after it was steered away. */
 	ck_assert_ptr_null(find(ACTION_REDISTRIBUTE));
 	look((unsigned[]){4, 0, 0}, 3);
 	ck_assert_int_eq(find(ACTION_REDISTRIBUTE)->slot, 0);
+	look((unsigned[]){0, 0, 0}, 3);
+	ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
 	probed(1, PROBE_ACCEPT, true);
 	ck_assert(!has_note(NOTE_RECOVERED));
 	ck_assert_str_eq(table(), "0.0 1.0 2.0");
@@ -322,73 +330,92 @@ START_TEST(queue_that_gets_shorter_is_not_stalled)
 }
 END_TEST
 
-START_TEST(r7_all_look_stalled_so_none_is)
+static void
+stand_still(const unsigned *lens, unsigned n)
 {
-	app_is_up(2);
 	for (unsigned i = 0; i < 6; i++)
-		look((unsigned[]){3, 3}, 2);
-	ck_assert_str_eq(table(), "0.0 1.0");
-	ck_assert_int_eq(core->apps->slots[0]->current->state, WORKER_READY);
-	ck_assert_int_eq(core->apps->slots[1]->current->state, WORKER_READY);
+		look(lens, n);
 }
-END_TEST
 
-START_TEST(r7_a_stall_that_lasts_is_not_forgiven)
+START_TEST(r7_busy_workers_keep_their_queues_and_the_shortest_get_new_clients)
 {
 	app_is_up(3);
-	for (unsigned i = 0; i < 6; i++)
-		look((unsigned[]){3, 0, 0}, 3);
-	ck_assert_str_eq(table(), "1.0 2.0");
-	for (unsigned i = 0; i < 2 * CORE_ALL_STALLED_MS; i++)
-		look((unsigned[]){3, 0, 0}, 3);
-	/* The last one serves on, whatever its queue looks like; of the others, who stalled now. */
-	for (unsigned i = 0; i < 6; i++)
-		look((unsigned[]){3, 3, 3}, 3);
-	ck_assert_str_eq(table(), "1.0 2.0");
-	ck_assert_int_eq(core->apps->slots[0]->current->state, WORKER_STALLED);
+	stand_still((unsigned[]){3, 4, 3}, 3);
+	ck_assert_str_eq(table(), "0.0 2.0");
+	ck_assert_ptr_null(find(ACTION_REDISTRIBUTE));
+	look((unsigned[]){3, 2, 3}, 3);
+	ck_assert_str_eq(table(), "1.0");
 }
 END_TEST
 
-/* All are slow for a while, and one of them hangs: that is found out in less than the longest time, and
- * when the others are quick again, in stall_after as ever. */
-START_TEST(r7_where_all_are_slow_it_takes_longer_to_be_stalled)
+START_TEST(free_worker_gets_the_queue_that_has_stood_still_for_longest)
 {
-	unsigned n = 0;
-
 	app_is_up(3);
-	for (unsigned i = 1; i < 7; i++)
-		look((unsigned[]){i, i, i}, 3);
-	ck_assert_str_eq(table(), "0.0 1.0 2.0");
-	ck_assert_uint_ge(core->apps->still_limit_us, 2 * 3 * MS);
-	look((unsigned[]){7, 0, 0}, 3);
-	while (strcmp(table(), "1.0 2.0") != 0 && n++ < 100)
-		look((unsigned[]){7 + n, n % 2, n % 2}, 3);
-	ck_assert_uint_lt(n, CORE_ALL_STALLED_MS / 2);
-	probed(1, PROBE_ACCEPT, true);
-
-	for (unsigned i = 0; i < 6 * CORE_ALL_STALLED_FORGET_MS; i += 10, now += 9 * MS)
-		look((unsigned[]){0, 0, 0}, 3);
-	ck_assert_uint_eq(core->apps->still_limit_us, 0);
-	for (unsigned i = 1; i <= 4; i++)
-		look((unsigned[]){i, 0, 0}, 3);
-	ck_assert_str_eq(table(), "1.0 2.0");
+	stand_still((unsigned[]){5, 2, 1}, 3);
+	look((unsigned[]){4, 2, 0}, 3);
+	ck_assert_ptr_null(find(ACTION_REDISTRIBUTE));
+	probed(3, PROBE_ACCEPT, true);
+	look((unsigned[]){4, 2, 0}, 3);
+	ck_assert_uint_eq(count(ACTION_REDISTRIBUTE), 1);
+	ck_assert_int_eq(find(ACTION_REDISTRIBUTE)->slot, 1);
 }
 END_TEST
 
-START_TEST(r7_a_long_stall_after_is_doubled_too)
+START_TEST(worker_is_passed_over_once_one_queue_would_have_served_its_clients)
 {
-	conf.stall_after_ms = 200;
 	app_is_up(2);
-	for (unsigned i = 0; i < 10; i++)
-		look((unsigned[]){3, 0}, 2);
-	for (unsigned i = 10; i < 300; i++) {
-		look((unsigned[]){3, 3}, 2);
-		if (i == 205)
-			ck_assert_str_eq(table(), "1.0");
+	stand_still((unsigned[]){1, 3}, 2);
+	for (unsigned i = 0; i < 8; i++) {
+		ck_assert_str_eq(table(), "0.0");
+		look((unsigned[]){1, 2}, 2);
+		look((unsigned[]){1, 3}, 2);
 	}
-	/* The second is as slow: both serve. */
+	ck_assert_str_eq(table(), "1.0");
+	ck_assert_int_eq(find(ACTION_REDISTRIBUTE)->slot, 0);
+	look((unsigned[]){0, 3}, 2);
+	ck_assert_str_eq(table(), "0.0");
+}
+END_TEST
+
+START_TEST(long_stall_attracts_no_clients_while_another_worker_is_briefly_busy)
+{
+	app_is_up(2);
+	stand_still((unsigned[]){1, 0}, 2);
+	later(SEC);
+	stand_still((unsigned[]){1, 2}, 2);
+	ck_assert_str_eq(table(), "1.0");
+}
+END_TEST
+
+START_TEST(delayed_worker_with_a_queue_does_not_get_all_clients)
+{
+	conf.drain_delay_ms = 10000;
+	app_is_up(3);
+	take(&(struct event){.kind = EVENT_SCALE, .app = "web", .scale.workers = 2});
+	stand_still((unsigned[]){2, 2, 0}, 3);
+	ck_assert_str_eq(table(), "2.0");
+	look((unsigned[]){2, 2, 1}, 3);
 	ck_assert_str_eq(table(), "0.0 1.0");
-	ck_assert_uint_eq(core->apps->still_limit_us, 400 * MS);
+}
+END_TEST
+
+START_TEST(moving_queue_extends_a_reload_but_not_a_stop)
+{
+	app_is_up(1);
+	configure(1, 1);
+	spawned(2);
+	probed(2, PROBE_ACCEPT, true);
+	look((unsigned[]){9}, 1);
+	for (unsigned len = 8; len > 3; len--) {
+		later(SEC);
+		ck_assert_ptr_null(find(ACTION_SIGNAL));
+		look(&len, 1);
+	}
+	shut_down(SHUTDOWN_GRACEFUL);
+	later(SEC);
+	look((unsigned[]){3}, 1);
+	later(SEC);
+	ck_assert_int_eq(core_find_worker(core, 1)->step, LEAVE_SIGNALLED);
 }
 END_TEST
 
@@ -753,24 +780,44 @@ START_TEST(failing_probe_replaces_the_worker_gracefully)
 }
 END_TEST
 
-START_TEST(health_checks_resume_once_a_stall_outlasts_probe_timeout)
+START_TEST(only_clients_ahead_of_a_health_check_postpone_its_timeout)
 {
+	uint64_t due_us;
+
+	conf.probe_path = (char *)"/healthz";
+	app_is_up(1);
+	look((unsigned[]){1}, 1);
+	later(SEC);
+	look((unsigned[]){5}, 1);
+	look((unsigned[]){4}, 1);
+	due_us = now + conf.probe_timeout_ms * MS;
+	look((unsigned[]){2}, 1);
+	ck_assert_uint_eq(health_deadline_us(slot_worker(0)), due_us);
+}
+END_TEST
+
+START_TEST(moved_health_check_fails_only_once_a_stall_outlasts_probe_timeout)
+{
+	const struct event moved = {
+	    .kind = EVENT_PROBED, .worker = 1, .probed = {.kind = PROBE_HEALTH, .was_moved = true}};
+
 	conf.probe_path = (char *)"/healthz";
 	conf.probe_timeout_ms = 1500;
 	app_is_up(2);
 	later(SEC);
-	/* The check's own connection stays queued, so the worker stalls and the check is canceled. */
-	for (unsigned i = 0; i < 6; i++)
-		look((unsigned[]){1, 0}, 2);
-	ck_assert_int_eq(core->apps->slots[0]->current->state, WORKER_STALLED);
+	stand_still((unsigned[]){1, 0}, 2);
+	ck_assert_int_eq(slot_worker(0)->state, WORKER_STALLED);
+	ck_assert_ptr_null(find(ACTION_REDISTRIBUTE));
 	later(SEC);
-	ck_assert_ptr_null(find(ACTION_PROBE));
+	look((unsigned[]){1, 0}, 2);
+	ck_assert_ptr_nonnull(find(ACTION_REDISTRIBUTE));
+	take(&moved);
+	ck_assert(!has_note(NOTE_PROBE_FAILED));
 	for (unsigned i = 0; i < conf.probe_failures; i++) {
 		later(SEC);
 		ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_HEALTH);
-		probed(1, PROBE_HEALTH, false);
+		take(&moved);
 		ck_assert(has_note(NOTE_PROBE_FAILED));
-		ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
 	}
 	later(0);
 	spawned(3);
@@ -1140,10 +1187,12 @@ add_tests(TCase *t)
 	tcase_add_test(t, queue_that_never_gets_shorter_is_stalled_and_gone_round);
 	tcase_add_test(t, stalls_are_told_when_they_last_with_the_count_of_short_ones);
 	tcase_add_test(t, queue_that_gets_shorter_is_not_stalled);
-	tcase_add_test(t, r7_all_look_stalled_so_none_is);
-	tcase_add_test(t, r7_a_stall_that_lasts_is_not_forgiven);
-	tcase_add_test(t, r7_a_long_stall_after_is_doubled_too);
-	tcase_add_test(t, r7_where_all_are_slow_it_takes_longer_to_be_stalled);
+	tcase_add_test(t, r7_busy_workers_keep_their_queues_and_the_shortest_get_new_clients);
+	tcase_add_test(t, free_worker_gets_the_queue_that_has_stood_still_for_longest);
+	tcase_add_test(t, worker_is_passed_over_once_one_queue_would_have_served_its_clients);
+	tcase_add_test(t, long_stall_attracts_no_clients_while_another_worker_is_briefly_busy);
+	tcase_add_test(t, delayed_worker_with_a_queue_does_not_get_all_clients);
+	tcase_add_test(t, moving_queue_extends_a_reload_but_not_a_stop);
 	tcase_add_test(t, r9_stranded_connection_is_kicked_to_one_neighbour_after_the_other);
 	tcase_add_test(t, queue_of_a_starting_worker_is_moved_only_if_it_may_hold_clients);
 	tcase_add_test(t, new_worker_keeps_its_own_connections_while_an_old_one_serves);
@@ -1163,7 +1212,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, blocked_worker_is_stalled_until_it_reports_otherwise_or_falls_silent);
 	tcase_add_test(t, blocked_worker_still_gets_health_checks_and_is_aborted_by_the_watchdog);
 	tcase_add_test(t, failing_probe_replaces_the_worker_gracefully);
-	tcase_add_test(t, health_checks_resume_once_a_stall_outlasts_probe_timeout);
+	tcase_add_test(t, only_clients_ahead_of_a_health_check_postpone_its_timeout);
+	tcase_add_test(t, moved_health_check_fails_only_once_a_stall_outlasts_probe_timeout);
 	tcase_add_test(t, nobody_serves_and_the_next_start_is_far);
 	tcase_add_test(t, nobody_is_held_off_from_a_program_without_an_address);
 	tcase_add_test(t, nobody_serves_and_the_queue_is_half_full);

@@ -12,6 +12,7 @@
 
 #include "broodd/api/command.h"
 #include "fakeloop.h"
+#include "broodd/balance/backlog.h"
 #include "broodd/balance/queues.h"
 #include "run_suite.h"
 #include "lib/reuseport/ebpf.h"
@@ -129,6 +130,7 @@ START_TEST(a_stalled_queue_ticks_slowly_and_hides_no_other)
 	unsigned looks;
 
 	be(2, WORKER_STALLED);
+	f.workers[2].serving.stall_logged = true; /* it is not merely busy */
 	fake_loop_steer(&f, 2, false);
 	clients[0] = fake_loop_connect(&f, 2, 0);
 	ck_assert(comes_to(2, 0, 1));
@@ -315,6 +317,45 @@ START_TEST(an_app_may_go_while_its_queue_is_full)
 }
 END_TEST
 
+static unsigned
+count_accepted(struct backlog *o)
+{
+	bool takes;
+
+	(void)backlog_look(o, &takes);
+	ck_assert_uint_gt(backlog_samples(o, FAKE_SLOTS), 0);
+	return o->samples[0].accepted;
+}
+
+static void
+accept_first(void)
+{
+	ck_assert_int_eq(close(accept(fake_loop_fd(&f, 0, 0), NULL, NULL)), 0);
+}
+
+START_TEST(an_arrival_hides_no_accept_and_a_move_is_none)
+{
+	struct backlog o;
+
+	ck_assert_int_eq(backlog_init(&o), 0);
+	ck_assert(backlog_settle(&o, launches_of(f.l.launches, "web"), &f.app));
+	for (int i = 0; i < 3; i++) {
+		(void)fake_loop_connect(&f, 0, 0);
+		ck_assert_uint_eq(count_accepted(&o), 0);
+	}
+	accept_first();
+	(void)fake_loop_connect(&f, 0, 0);
+	ck_assert_uint_eq(count_accepted(&o), 1);
+	ck_assert_uint_eq(count_accepted(&o), 0);
+	accept_first();
+	o.seats[0].was_moved = true;
+	ck_assert_uint_eq(count_accepted(&o), 0);
+	accept_first();
+	ck_assert_uint_eq(count_accepted(&o), 1);
+	backlog_done(&o);
+}
+END_TEST
+
 static const struct action rescue_2 = {.kind = ACTION_REDISTRIBUTE, .app = "web", .slot = 2};
 
 static void
@@ -413,6 +454,7 @@ add_tests(TCase *tcase)
 	tcase_add_test(tcase, R8_a_listener_that_was_shut_down_does_not_spin);
 	tcase_add_test(tcase, unsteered_apps_are_watched_while_nobody_serves);
 	tcase_add_test(tcase, a_full_queue_without_a_worker_wakes_nobody);
+	tcase_add_test(tcase, an_arrival_hides_no_accept_and_a_move_is_none);
 	tcase_add_test(tcase, an_app_may_go_while_its_queue_is_full);
 	tcase_add_loop_test(tcase, R4_a_rescued_queue_goes_to_workers_that_are_ready, 0, 2);
 	tcase_add_test(tcase, R4_a_queue_that_cannot_be_given_away_stays);

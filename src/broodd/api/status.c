@@ -16,6 +16,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/core/life/readiness.h"
+#include "broodd/core/life/progress.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/deploy/deploy.h"
 #include "broodd/core/deploy/deployorder.h"
@@ -116,15 +117,6 @@ blocked_in(const struct worker *w, const struct worker_report *r)
 	           : NULL;
 }
 
-/* A program that serves one request after the other stalls many times a second and is well. */
-static bool
-is_stuck(const struct worker *w, uint64_t now_us)
-{
-	return w != NULL && w->state == WORKER_STALLED &&
-	       (w->serving.blocked_us != 0 || w->serving.missed_ping ||
-	           age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS);
-}
-
 #define REASON_MAX (ACTION_TEXT_MAX + 160)
 
 static void
@@ -166,7 +158,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 		json_put_count(o, "skipped_runs", r->skipped_runs);
 		json_put_count(o, "timeout_ms", w->generation->conf->timeout_ms);
 	}
-	if (ctx->is_brief && !is_stuck(w, now_us))
+	if (ctx->is_brief && !progress_is_overdue(w, now_us))
 		return o;
 	json_put_count(o, "number", w->number);
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
@@ -175,7 +167,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	put_reason(o, "reason", reason_of(w, r, reason));
 	if (blocked_in(w, r) != NULL)
 		json_put_text(o, "blocked_in", r->stall.place);
-	if (w->state == WORKER_STALLED && !is_stuck(w, now_us))
+	if (w->state == WORKER_STALLED && !progress_is_overdue(w, now_us))
 		json_put(o, "brief_stall", json_true());
 	json_put(o, "speaks", json_boolean(w->speaks));
 	json_put(o, "leader", json_boolean(w->leads));
@@ -339,7 +331,8 @@ count_ready(const struct app *a, uint64_t now_us)
 	unsigned n = app_count_ready(a);
 
 	for (unsigned i = 0; i < a->slots_len; i++)
-		n -= a->slots[i]->state == SLOT_SERVING && is_stuck(a->slots[i]->current, now_us);
+		n -= a->slots[i]->state == SLOT_SERVING &&
+		     progress_is_overdue(a->slots[i]->current, now_us);
 	return n;
 }
 
@@ -359,7 +352,7 @@ tally_slots(const struct app *a, uint64_t now_us)
 	for (unsigned i = 0; i < a->slots_len && i < a->target_len; i++) {
 		t.of[a->slots[i]->state]++;
 		t.all++;
-		t.stuck += is_stuck(a->slots[i]->current, now_us);
+		t.stuck += progress_is_overdue(a->slots[i]->current, now_us);
 		t.done += slot_is_done(a->slots[i]);
 		t.drained += a->slots[i]->drained && a->slots[i]->state == SLOT_RESTING;
 	}

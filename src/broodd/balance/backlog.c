@@ -8,6 +8,9 @@
  * worker, which may stay full for hours; the queue of a worker that starts or leaves; any queue
  * from which nobody accepts. Their sockets stay in the set with event mask 0, and each look reads
  * their queues itself.
+ *
+ * The kernel does not count accepts. A queue has moved if it is shorter than before, or if it has gained a
+ * client without growing. A second, edge-triggered set reports those arrivals.
  */
 #include "broodd/balance/backlog.h"
 
@@ -30,13 +33,15 @@
 enum {
 	SEAT_HELD = 1, /* a worker has the seat */
 	SEAT_TARGET = 2, /* new connections are steered to it */
-	SEAT_TAKES = 4, /* its worker is ready and accepts from this seat alone */
+	SEAT_TAKES =
+	    4, /* its worker accepts from this seat alone, and is at most briefly stalled */
 };
 
 int
 backlog_init(struct backlog *o)
 {
-	*o = (struct backlog){.epoll_fd = epoll_create1(EPOLL_CLOEXEC), .reopen = true};
+	*o = (struct backlog){
+	    .epoll_fd = epoll_create1(EPOLL_CLOEXEC), .arrivals_fd = -1, .reopen = true};
 	return o->epoll_fd < 0 ? -errno : 0;
 }
 
@@ -44,6 +49,7 @@ void
 backlog_done(struct backlog *o)
 {
 	fd_close(&o->epoll_fd);
+	fd_close(&o->arrivals_fd);
 	mem_free(o->looks);
 	mem_free(o->events);
 	mem_free(o->seats);
@@ -145,6 +151,15 @@ add_look(struct backlog *o, const struct listener *ls, unsigned i)
 	if (limit > 0 && (s->limit == 0 || limit < s->limit))
 		s->limit = limit;
 	set_wakes(o, x, false, EPOLL_CTL_ADD);
+	x->is_steered = ls->shape == LISTENER_STEERED;
+	x->is_first = x->is_steered && !o->steered;
+	if (!x->is_steered)
+		return;
+	/* If either call fails, only a shorter queue counts as progress. */
+	if (o->arrivals_fd < 0)
+		o->arrivals_fd = epoll_create1(EPOLL_CLOEXEC);
+	(void)epoll_ctl(o->arrivals_fd, EPOLL_CTL_ADD, x->fd,
+	    &(struct epoll_event){.events = EPOLLIN | EPOLLET, .data.u64 = o->looks_len - 1});
 }
 
 /* Puts a new epoll set in place of the old one, under the same descriptor. A closed socket stays in
@@ -174,6 +189,7 @@ open_looks(struct backlog *o, struct listener *const now[], size_t n, size_t slo
 		if (listener_slots(now[i]) > slots)
 			slots = listener_slots(now[i]);
 	}
+	fd_close(&o->arrivals_fd);
 	r = renew_set(o);
 	if (r == 0)
 		r = reserve_slots(o, slots);
@@ -206,7 +222,8 @@ mark(struct backlog *o, const struct worker *w)
 	if (w->state < WORKER_STARTING || w->state > WORKER_STOPPING || at >= 2 * o->slots_len)
 		return;
 	o->seats[at].is |= SEAT_HELD;
-	if (w->state == WORKER_READY && !w->has_epollset) {
+	if (worker_serves(w) && !w->has_epollset &&
+	    (w->state == WORKER_READY || !w->serving.stall_logged)) {
 		o->seats[at].is |= SEAT_TAKES;
 		o->any_takes = true;
 	}
@@ -361,7 +378,7 @@ unsigned
 backlog_clients(const struct seat *s, unsigned len)
 {
 	len = unprobed(s, len);
-	return len > s->left ? len - s->left : 0;
+	return len > s->left + s->checks ? len - s->left - s->checks : 0;
 }
 
 /* Brings s->left up to date after a look. Workers accept the oldest connections first, and those that a probe gave up
@@ -376,28 +393,52 @@ forget_accepted(struct seat *s)
 		s->left = s->len;
 }
 
+/* Reads and resets the arrivals. They matter only at a queue that the last look found occupied. */
+static void
+take_arrivals(struct backlog *o, bool are_new)
+{
+	int n = o->waiting > 0 ? epoll_wait(o->arrivals_fd, o->events, (int)o->looks_len, 0) : 0;
+
+	for (int i = 0; i < n; i++)
+		o->looks[o->events[i].data.u64].has_arrival = are_new;
+}
+
+static void
+sample_socket(struct backlog *o, struct look *x)
+{
+	struct seat *s = seat_of(o, x);
+	unsigned expected = x->len > 0 ? x->len + x->has_arrival : 0;
+
+	x->len = 0;
+	if (x->ready || !x->wakes)
+		ask_socket(o, x);
+	x->ready = x->has_arrival = false;
+	s->len += x->len;
+	if (!x->is_first)
+		s->elsewhere += x->len;
+	if (x->is_steered && !s->was_moved && x->len < expected)
+		s->accepted += expected - x->len;
+}
+
 uint64_t
 backlog_look(struct backlog *o, bool *ret_takes)
 {
-	uint64_t sum = 0;
-
 	*ret_takes = false;
+	take_arrivals(o, true);
 	ask_set(o);
-	for (size_t i = 0; i < 2 * o->slots_len; i++) {
-		o->seats[i].len_before = o->seats[i].len;
-		o->seats[i].len = 0;
+	o->waiting = 0;
+	for (struct seat *s = o->seats; s < o->seats + 2 * o->slots_len; s++) {
+		s->len_before = s->len;
+		s->len = s->elsewhere = s->accepted = 0;
 	}
-	for (size_t i = 0; i < o->looks_len; i++) {
-		struct look *x = &o->looks[i];
+	for (struct look *x = o->looks; x < o->looks + o->looks_len; x++) {
+		const struct seat *s = seat_of(o, x);
 
-		x->len = 0;
-		if (x->ready || !x->wakes)
-			ask_socket(o, x);
-		x->ready = false;
-		seat_of(o, x)->len += x->len;
-		sum += x->len;
-		*ret_takes |= x->len > 0 && is_taken_alone(o, x);
+		sample_socket(o, x);
+		o->waiting += x->len;
+		*ret_takes |= (s->is & SEAT_TAKES) && x->len > (s->is & SEAT_TARGET ? 0 : s->own);
 	}
+	take_arrivals(o, false); /* these may already be part of the lengths */
 	for (size_t i = 0; i < o->slots_len; i++) {
 		struct seat *s = &o->seats[2 * i];
 		unsigned len;
@@ -408,7 +449,7 @@ backlog_look(struct backlog *o, bool *ret_takes)
 		if (len > o->slots[i].most)
 			o->slots[i].most = len;
 	}
-	return sum;
+	return o->waiting;
 }
 
 size_t
@@ -431,7 +472,11 @@ backlog_samples(struct backlog *o, size_t slots_len)
 			    .seat = (unsigned)i % 2,
 			    .len = len,
 			    .limit = s->limit,
+			    .elsewhere = s->elsewhere,
+			    .accepted = s->accepted,
+			    .was_moved = s->was_moved,
 			};
+		s->was_moved = false;
 	}
 	return news ? n : 0;
 }

@@ -29,6 +29,9 @@ struct look {
 	bool wakes; /* the epoll set reports it, and so wakes the loop */
 	bool ready; /* the set reported it in this look */
 	bool hung; /* a worker shut it down, so it is not in the set */
+	bool is_steered; /* it belongs to one seat, so its queue shows that worker's progress */
+	bool is_first; /* it belongs to the app's first steered listener */
+	bool has_arrival; /* a connection has been queued since the last look */
 	unsigned len;
 };
 
@@ -36,6 +39,9 @@ struct seat {
 	uint8_t is; /* flags SEAT_... of backlog.c */
 	unsigned len, limit; /* limit 0: not known */
 	unsigned len_before; /* at the look before */
+	unsigned elsewhere, accepted; /* as in struct queue_sample */
+	bool was_moved;
+	unsigned checks; /* health checks that may be in the queue */
 	unsigned own; /* connections of probe.c in the queue */
 	unsigned left; /* connections in the queue that probe.c has given up, at most */
 	bool told; /* the core knows that the queue is not empty */
@@ -49,6 +55,8 @@ struct slot_count {
 
 struct backlog {
 	int epoll_fd;
+	int arrivals_fd; /* the steered sockets again, edge-triggered; never wakes the loop */
+	uint64_t waiting; /* the result of the last backlog_look() */
 	bool reopen; /* sockets were closed, so the set must be made anew */
 	bool steered;
 	bool any_takes; /* some workers accept from their own socket alone */

@@ -18,6 +18,7 @@ struct balance {
 	struct redistribution *redistribution; /* redistribute.c */
 	struct epollsets *epollsets; /* epollsets.c: one entry for each app */
 	struct sharing *sharing; /* sharing.c */
+	uint64_t next_freeze_us; /* migrate.c: no serving worker is frozen before then */
 };
 
 /* What this folder keeps of one worker, from the start of its process to the end. proc->balance
@@ -28,6 +29,7 @@ struct balance_worker {
 	    *watch; /* draining.c: NULL unless the master waits for its queue or requests */
 	uint64_t frozen_us; /* migrate.c: when it was last frozen; 0 = never */
 	struct probe *probe; /* probe.c: NULL unless the core probes it */
+	struct probe *check; /* the same, for a health check */
 	struct taker taker; /* dispatch.c */
 	bool takes; /* it has asked for a connection before */
 	struct unread unread; /* reclaim.c */

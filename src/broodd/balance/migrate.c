@@ -5,7 +5,9 @@
 #include "broodd/balance/migrate.h"
 
 #include "broodd/balance/balance.h"
+#include "broodd/core/life/progress.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"
 #include "broodd/listener/monitor.h"
 #include "broodd/loop/loop.h"
@@ -15,23 +17,29 @@
 #include "lib/reuseport/queue.h"
 #include "lib/util/clock.h"
 
+/* Without a free CPU, freezing is slow and gains little. So it may take only a tenth of the master's time. */
+#define PAUSE_FACTOR 10
+#define PAUSE_MAX_US 20000
+
 bool
 migrate_is_available(void)
 {
 	return ebpf_can_migrate() || queue_can_migrate();
 }
 
-/* Fills fds with the sockets of ready workers at other seats, and returns their number. */
+/* Fills fds with the sockets of the best workers at other seats, and returns their number. */
 static size_t
 find_readers(const struct app *a, const struct listener *ls, unsigned slot, unsigned seat,
     int fds[EBPF_READERS_MAX])
 {
+	enum pace best = progress_best_pace(a);
 	size_t n = 0;
 
 	for (unsigned i = 1; i < a->slots_len + 1 && n < EBPF_READERS_MAX; i++) {
 		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
 
-		if (w && w->state == WORKER_READY && (worker_home(w) != slot || w->seat != seat) &&
+		if (best != PACE_HUNG && progress_pace(w) == best &&
+		    (worker_home(w) != slot || w->seat != seat) &&
 		    worker_home(w) < listener_slots(ls))
 			fds[n++] = listener_fd(ls, worker_home(w), w->seat);
 	}
@@ -65,11 +73,15 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
 	int fd = listener_fd(ls, slot, a->seat), readers[EBPF_READERS_MAX];
 	size_t n = find_readers(app, ls, slot, a->seat, readers);
+	uint64_t began_us = clock_now_us(), pause_us;
 	struct freeze frozen = {0};
 
 	if (!migrate_is_available())
 		return REQUEUE_UNAVAILABLE;
 	if (n == 0 || queue_length(fd, &len, &limit) < 0 || len == 0)
+		return REQUEUE_SKIPPED;
+	if (began_us < l->balance->next_freeze_us &&
+	    worker_serves(app_find_reader(app, slot, a->seat)))
 		return REQUEUE_SKIPPED;
 	while (ls->fds[i] != fd)
 		i++;
@@ -77,6 +89,8 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
 		*moved += len;
 	freeze_end(&frozen);
+	pause_us = PAUSE_FACTOR * (clock_now_us() - began_us);
+	l->balance->next_freeze_us = began_us + (pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
 	return REQUEUE_ATTEMPTED;
 }
 

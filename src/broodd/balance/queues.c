@@ -353,8 +353,7 @@ hurry(struct app_queues *q)
 	for (unsigned i = 0; a && q->mode == MODE_FAST && i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (w && w->state == WORKER_STALLED &&
-		    w->serving.stalled_us == q->l->core->now_us) {
+		if (w && w->state == WORKER_STALLED && w->since_us == q->l->core->now_us) {
 			set_timer(q, REDISTRIBUTE_US, FAST_US);
 			return;
 		}
@@ -482,44 +481,53 @@ tell_redistributed(
 		    "master lacks CAP_BPF");
 }
 
-void
+/* One of the connections may be a probe's, which then tries again. */
+static void
+count_move(struct app_queues *q, unsigned slot, unsigned seat, unsigned moved)
+{
+	q->look.slots[slot].flushes++;
+	q->look.slots[slot].rescued += moved;
+	q->look.seats[2 * (size_t)slot + seat].was_moved = true;
+}
+
+bool
 queues_redistribute(struct loop *l, const struct action *a)
 {
 	struct app_queues *q = find_settled(l, a->app);
 	const struct app *app = core_find_app(l->core, a->app);
-	bool can = migrate_is_available(), tried = false;
+	bool can = false, tried = false, is_reordered = false;
 	unsigned moved = 0;
 
 	if (!q || !app || a->slot < 0 || (size_t)a->slot >= q->look.slots_len ||
 	    q->look.looks_len == 0)
-		return;
+		return false;
 	for (size_t i = 0; i < q->look.listeners_len; i++) {
 		struct listener *ls = q->look.listeners[i];
 		enum requeue_result result;
+		unsigned place;
 
 		if (ls->shape != LISTENER_STEERED || (unsigned)a->slot >= listener_slots(ls))
 			continue;
+		place = listener_index(ls, (unsigned)a->slot, a->seat);
 		result = rescue_requeue(l, a, ls, &moved);
+		is_reordered |= listener_index(ls, (unsigned)a->slot, a->seat) != place;
 		can |= result != REQUEUE_UNAVAILABLE;
 		tried |= result == REQUEUE_ATTEMPTED;
 	}
 	if (tried)
-		q->look.slots[a->slot].flushes++;
-	q->look.slots[a->slot].rescued += moved;
-	if (!can || moved > 0)
+		count_move(q, (unsigned)a->slot, a->seat, moved);
+	if (moved > 0 || (!can && !migrate_is_available()))
 		tell_redistributed(q, a, app, can, moved);
+	return is_reordered;
 }
 
 void
-queues_redistributed(struct loop *l, const char *app, unsigned slot, unsigned count)
+queues_redistributed(struct loop *l, const char *app, unsigned slot, unsigned seat, unsigned count)
 {
 	struct app_queues *q = find(l, app);
 
-	if (!q || slot >= q->look.slots_len)
-		return;
-	q->look.slots[slot].rescued += count;
-	/* One of the connections may be a probe's, which then tries again. */
-	q->look.slots[slot].flushes++;
+	if (q && slot < q->look.slots_len)
+		count_move(q, slot, seat, count);
 }
 
 /* --- status and probes ---------------------------------------------------------------------- */
@@ -582,6 +590,15 @@ queues_own(struct loop *l, const char *app, unsigned slot, unsigned seat, int ch
 		s->own++;
 	else if (s && s->own > 0)
 		s->own--;
+}
+
+void
+queues_check(struct loop *l, const char *app, unsigned slot, unsigned seat, int change)
+{
+	struct seat *s = find_seat(l, app, slot, seat);
+
+	if (s && (change > 0 || s->checks > 0))
+		s->checks += (unsigned)change;
 }
 
 /* Returns how many connections wait at the steered sockets of a seat, the master's own included. */

@@ -32,10 +32,12 @@ void queues_reopen(struct loop *l, const char *app);
 bool queues_are_known(struct loop *l, const char *app);
 /* Call this when the app is removed. */
 void queues_forget(struct loop *l, const char *app);
-/* Performs ACTION_REDISTRIBUTE: gives the connections in the accept queue of a seat to other workers. */
-void queues_redistribute(struct loop *l, const struct action *a);
+/* Performs ACTION_REDISTRIBUTE: gives the connections in the accept queue of a seat to other workers.
+ * Returns true if that has reordered the sockets of a listener. */
+bool queues_redistribute(struct loop *l, const struct action *a);
 /* For redistribute.c: adds to the count of connections that other workers got. */
-void queues_redistributed(struct loop *l, const char *app, unsigned slot, unsigned count);
+void queues_redistributed(
+    struct loop *l, const char *app, unsigned slot, unsigned seat, unsigned count);
 /* For the status: reports the queues of a slot (both seats, all listeners), how many clients wait and
  * waited at most, and how many connections other workers got because nobody accepted them there.
  * Returns false if the slot shares its queue with others. */
@@ -47,6 +49,8 @@ bool queues_report(struct loop *l, const char *app, unsigned slot, struct slot_q
 void queues_own(struct loop *l, const char *app, unsigned slot, unsigned seat, int change);
 void queues_leave(struct loop *l, const char *app, unsigned slot, unsigned seat);
 uint64_t queues_flushes(struct loop *l, const char *app, unsigned slot);
+/* Like queues_own(), for a health check. The core counts it, because it tests the worker as a client would. */
+void queues_check(struct loop *l, const char *app, unsigned slot, unsigned seat, int change);
 void queues_done(struct loop *l);
 /* Frees the memory after the last callback of the loop. */
 void queues_free(struct loop *l);

@@ -23,7 +23,7 @@ struct proc;
 
 enum requeue_result {
 	REQUEUE_UNAVAILABLE, /* the method does not work for this listener, or on this machine */
-	REQUEUE_SKIPPED, /* the queue is empty, or no worker could take it */
+	REQUEUE_SKIPPED, /* the queue is empty, or cannot be moved at the moment */
 	REQUEUE_ATTEMPTED,
 };
 

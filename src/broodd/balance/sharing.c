@@ -101,7 +101,7 @@ find_shown(const struct app *a)
 	for (unsigned i = 0; a->shares && i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (w && w->state == WORKER_READY && worker_has_company(w))
+		if (worker_serves(w) && worker_has_company(w))
 			return w;
 	}
 	return NULL;

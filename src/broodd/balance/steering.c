@@ -125,6 +125,23 @@ is_read(
 	return g && names(g->launch, ls);
 }
 
+/* The table may name only a few of the busy workers, and none of those may listen at this address. */
+static unsigned
+fill_stalled(struct loop *l, const struct app *a, const struct listener *ls, uint16_t *targets)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->slots_len && n < CONF_WORKERS_MAX; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (!w || w->state != WORKER_STALLED || !has(l, w, ls))
+			continue;
+		targets[n] = (uint16_t)listener_index(ls, worker_home(w), w->seat);
+		n += targets[n] != LISTENER_NOWHERE;
+	}
+	return n;
+}
+
 /* Writes the places of the seats that the core names to targets, which has room for
  * CONF_WORKERS_MAX. Returns how many. */
 static unsigned
@@ -230,6 +247,8 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 	ls->partial =
 	    new_len > 0 || marks.len > 0 || (a->steer.mode == STEER_SERVE && len < a->steer.len);
 	len = halve(targets, new_len > 0 ? new_len : len);
+	if (len == 0)
+		len = fill_stalled(l, a, ls, targets);
 	if (len == 0)
 		targets[len++] = HELD;
 	for (unsigned i = 0; i < len; i++) {

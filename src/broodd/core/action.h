@@ -165,6 +165,7 @@ struct action {
 		} watch;
 		struct {
 			enum probe_kind kind;
+			bool ends_check; /* PROBE_NONE: also give up PROBE_HEALTH */
 		} probe;
 		struct {
 			uint64_t ms;

@@ -14,6 +14,7 @@
 #include "broodd/core/life/badstart.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/deploy/deploy.h"
+#include "broodd/core/life/health.h"
 #include "broodd/core/life/oom.h"
 #include "broodd/core/ops/operation.h"
 #include "broodd/core/ops/opqueue.h"
@@ -382,7 +383,7 @@ fire_timers(struct core *c)
 			sleep_on_timer(t->owner);
 			break;
 		case TIMER_PROBE:
-			stall_on_probe_due(t->owner);
+			health_on_due(t->owner);
 			break;
 		case TIMER_LIFE:
 			if (((struct worker *)t->owner)->state == WORKER_STARTING)

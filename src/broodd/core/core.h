@@ -51,11 +51,7 @@ struct core;
 #define CORE_LATE_MS            2000 /* a deadline missed by this much: we were stopped (M4) */
 #define CORE_FORGIVEN_MS \
 	60000 /* an idle master may have stood still for so much longer than it knows */
-#define CORE_HOLD_OFF_MS 500 /* nobody starts for so long: clients shall try again */
-#define CORE_ALL_STALLED_MS \
-	64 /* where all are slow, a queue stands still for at most this,
-				   or twice stall_after */
-#define CORE_ALL_STALLED_FORGET_MS 1000 /* then that time is halved */
+#define CORE_HOLD_OFF_MS           500 /* nobody starts for so long: clients shall try again */
 #define CORE_BLOCKED_LEASE_MS      5000 /* a blocked worker repeats its report every second */
 #define CORE_STALL_LONG_MS         1000 /* the log tells of a stall that lasts so long */
 #define CORE_MEASURE_MS            10000 /* between two measurements of memory */

@@ -116,7 +116,7 @@ enum probe_kind {
 	PROBE_NONE, /* ACTION_PROBE: give up what is under way */
 	PROBE_ACCEPT, /* tried until it is accepted */
 	PROBE_HTTP, /* tried until it is answered well (readiness) */
-	PROBE_HEALTH, /* tried once, within probe_timeout */
+	PROBE_HEALTH, /* tried once, within probe_timeout; runs beside the other kinds */
 	PROBE_READY, /* the command of `ready = exec:`, tried until it ends with 0 */
 	PROBE_KIND_MAX,
 };
@@ -125,6 +125,9 @@ enum probe_kind {
 struct queue_sample {
 	unsigned slot, seat;
 	unsigned len, limit;
+	unsigned elsewhere; /* how many of len wait at addresses other than the app's first */
+	unsigned accepted; /* by workers since the last sample; a lower bound */
+	bool was_moved; /* the master has tried to move this queue since then */
 };
 
 /* The memory of a worker with its descendants; pages that processes share are divided among them. */
@@ -376,6 +379,7 @@ struct event {
 			enum probe_kind kind;
 			bool ok;
 			bool unknown; /* the worker can't be addressed here */
+			bool was_moved; /* PROBE_HEALTH: it may have reached another worker */
 			/* An attempt got a bad response or failed for a new reason, and the next one follows. */
 			bool again;
 			int status; /* of that response, or 0 */

@@ -27,12 +27,16 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/death.h \
 	src/broodd/core/life/evidence.c \
 	src/broodd/core/life/evidence.h \
+	src/broodd/core/life/health.c \
+	src/broodd/core/life/health.h \
 	src/broodd/core/life/leave.c \
 	src/broodd/core/life/leave.h \
 	src/broodd/core/life/oom.c \
 	src/broodd/core/life/oom.h \
 	src/broodd/core/life/ownport.c \
 	src/broodd/core/life/ownport.h \
+	src/broodd/core/life/progress.c \
+	src/broodd/core/life/progress.h \
 	src/broodd/core/life/readiness.c \
 	src/broodd/core/life/readiness.h \
 	src/broodd/core/life/recycle.c \

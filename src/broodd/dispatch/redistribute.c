@@ -22,7 +22,9 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "broodd/core/life/progress.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/listener/listener.h"
 #include "broodd/output/handles.h"
@@ -71,10 +73,11 @@ is_awake(const struct proc *p)
 }
 
 static struct proc *
-candidate(const struct redistribution *r, const struct slot *s, const struct listener *ls)
+candidate(const struct redistribution *r, const struct slot *s, const struct listener *ls,
+    enum pace least)
 {
 	const struct worker *w = s->current;
-	struct proc *p = w && w->state == WORKER_READY ? procs_find(r->loop, w->id) : NULL;
+	struct proc *p = progress_pace(w) >= least ? procs_find(r->loop, w->id) : NULL;
 
 	return p && p->node && node_serves(p->node, ls) ? p : NULL;
 }
@@ -85,13 +88,14 @@ static struct proc *
 pick(const struct redistribution *r, const char *app, const struct listener *ls)
 {
 	const struct app *a = core_find_app(r->loop->core, app);
+	enum pace least = a && progress_best_pace(a) == PACE_FREE ? PACE_FREE : PACE_BUSY;
 	unsigned at = 0;
 
 	for (unsigned i = 0; a && i < a->slots_len; i++)
 		if (a->slots[i]->current && a->slots[i]->current->id == r->last)
 			at = i + 1;
 	for (unsigned i = 0; a && i < a->slots_len; i++) {
-		struct proc *p = candidate(r, a->slots[(at + i) % a->slots_len], ls);
+		struct proc *p = candidate(r, a->slots[(at + i) % a->slots_len], ls, least);
 
 		if (p && node_untaken(p->node) == 0 && !node_refuses(p->node) && is_awake(p))
 			return p;
@@ -107,7 +111,7 @@ redistribute_is_possible(struct loop *l, const char *app, const struct listener 
 	const struct app *a = core_find_app(l->core, app);
 
 	for (unsigned i = 0; a && l->balance->redistribution && i < a->slots_len; i++)
-		if (candidate(l->balance->redistribution, a->slots[i], ls))
+		if (candidate(l->balance->redistribution, a->slots[i], ls, PACE_BUSY))
 			return true;
 	return false;
 }
@@ -219,6 +223,15 @@ drop_source(struct redistribution *r, struct source *s)
 	mem_free(s);
 }
 
+/* The core decides anew for each move which busy worker's turn it is. */
+static bool
+has_busy_reader(const struct redistribution *r, const struct source *s)
+{
+	const struct app *a = core_find_app(r->loop->core, s->app);
+
+	return progress_pace(app_find_reader(a, s->slot, s->seat)) != PACE_HUNG;
+}
+
 /* A worker has taken its connection, so go on with the next ones. */
 static void
 go_on(struct redistribution *r)
@@ -228,11 +241,11 @@ go_on(struct redistribution *r)
 	settle_unassigned(r);
 	LL_FOREACH_SAFE (r->sources, s, next) {
 		bool empty = !is_served(r->loop, s->app, s->listener) ||
-		             s->slot >= listener_slots(s->listener);
+		             s->slot >= listener_slots(s->listener) || has_busy_reader(r, s);
 		unsigned n = empty || r->unassigned ? 0 : move_all(r, s, &empty);
 
 		if (n > 0)
-			queues_redistributed(r->loop, s->app, s->slot, n);
+			queues_redistributed(r->loop, s->app, s->slot, s->seat, n);
 		if (empty)
 			drop_source(r, s);
 	}
@@ -282,10 +295,13 @@ redistribute_seat(
 static enum requeue_result
 redistribute_requeue(struct loop *l, const struct action *a, struct listener *ls, unsigned *moved)
 {
+	unsigned n;
+
 	if (!redistribute_is_possible(l, a->app, ls))
 		return REQUEUE_UNAVAILABLE;
-	*moved += redistribute_seat(l, a->app, ls, (unsigned)a->slot, a->seat);
-	return REQUEUE_ATTEMPTED;
+	n = redistribute_seat(l, a->app, ls, (unsigned)a->slot, a->seat);
+	*moved += n;
+	return n > 0 ? REQUEUE_ATTEMPTED : REQUEUE_SKIPPED;
 }
 
 /* --- the worker's reply --------------------------------------------------------------------- */

@@ -181,6 +181,13 @@ on_late(uv_timer_t *timer)
 		tell(d, DIAL_FAILED, -ETIMEDOUT);
 }
 
+void
+dial_set_timeout(struct dial *d, uint64_t timeout_ms)
+{
+	uv_update_time(d->timer.loop); /* timers count from the loop's cached time */
+	(void)uv_timer_start(&d->timer, on_late, timeout_ms, 0);
+}
+
 /* Returns true when the whole request is sent. */
 static bool
 send_request(struct dial *d)
@@ -337,10 +344,8 @@ dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat
 		end(d, false);
 		return r;
 	}
-	if (timeout_ms > 0) {
-		uv_update_time(uv); /* timers count from the loop's cached time */
-		(void)uv_timer_start(&d->timer, on_late, timeout_ms, 0);
-	}
+	if (timeout_ms > 0)
+		dial_set_timeout(d, timeout_ms);
 	*ret = d;
 	return 0;
 }

@@ -36,6 +36,8 @@ typedef void (*dial_fn)(void *arg, enum dial_step step, const char *line, size_t
  * single seat has no address, or another negative errno, also from steer_connect(). */
 int dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat,
     const char *path, uint64_t timeout_ms, dial_fn fn, void *arg, struct dial **ret);
+/* Restarts the timeout of a request that has not been answered yet. */
+void dial_set_timeout(struct dial *d, uint64_t timeout_ms);
 /* Ends the connection; fn is not called any more. The owner must call this in all cases, also after
  * the last step. NULL is allowed. dial.c says how the connection ends. */
 void dial_close(struct dial *d);

@@ -41,6 +41,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
+#include "broodd/core/life/health.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
@@ -88,6 +89,7 @@ struct probe {
 	char counted_in[49];
 	bool seen; /* the connection was seen in the queue */
 	bool taken; /* a worker has accepted the connection */
+	bool was_moved; /* the queue was moved during a health check */
 	bool empty; /* the queue was empty at the last look */
 	int status; /* of the response in this attempt, or 0 */
 	char said[WHAT_MAX]; /* result of the last attempt */
@@ -144,12 +146,19 @@ wait(struct probe *p, uint64_t ms, void (*then)(struct probe *p))
 /* --- end of an attempt, end of the probe ---------------------------------------------------- */
 
 static void
-count_connection(struct probe *p, const struct worker *w)
+change_count(const struct probe *p, int change)
 {
 	if (p->kind == PROBE_HEALTH)
-		return;
+		queues_check(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, change);
+	else
+		queues_own(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, change);
+}
+
+static void
+count_connection(struct probe *p, const struct worker *w)
+{
 	(void)snprintf(p->counted_in, sizeof(p->counted_in), "%s", w->app->name);
-	queues_own(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, 1);
+	change_count(p, 1);
 }
 
 /* A connection that nobody has accepted stays in the queue when the master closes it. Without an answer to its request,
@@ -167,7 +176,7 @@ static void
 hang_up(struct probe *p)
 {
 	if (p->counted_in[0] != '\0')
-		queues_own(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, -1);
+		change_count(p, -1);
 	p->counted_in[0] = '\0';
 	leave_queue(p);
 	dial_close(p->dial);
@@ -194,6 +203,8 @@ end(struct probe *p)
 
 	if (proc && proc->balance->probe == p)
 		proc->balance->probe = NULL;
+	if (proc && proc->balance->check == p)
+		proc->balance->check = NULL;
 	hang_up(p);
 	HANDLES_CLOSE(probe_free, p, &p->timer);
 }
@@ -205,7 +216,11 @@ finish(struct probe *p, bool ok, bool unknown, const char *what)
 	const struct event ev = {
 	    .kind = EVENT_PROBED,
 	    .worker = p->worker,
-	    .probed = {.kind = p->kind, .ok = ok, .unknown = unknown, .what = what},
+	    .probed = {.kind = p->kind,
+	        .ok = ok,
+	        .unknown = unknown,
+	        .was_moved = p->was_moved,
+	        .what = what},
 	};
 	struct loop *l = p->l;
 
@@ -517,15 +532,12 @@ time_left_ms(const struct probe *p)
 	return age_ms < p->timeout_ms ? p->timeout_ms - age_ms : 1;
 }
 
-/* A worker that is briefly slow loses its queue to the others. Another worker may then have
- * answered, so `brood probe` asks again. */
 static bool
-should_ask_again(const struct probe *p)
+has_lost_queue(const struct probe *p)
 {
 	struct aim aim;
 
-	return p->fn && time_left_ms(p) > RETRY_HTTP_MAX && take_aim(p, &aim) &&
-	       flushes(p, aim.worker) != p->flushes;
+	return take_aim(p, &aim) && flushes(p, aim.worker) != p->flushes;
 }
 
 static void
@@ -535,7 +547,9 @@ on_dial(void *arg, enum dial_step step, const char *line, size_t len, int error)
 	char what[WHAT_MAX];
 
 	p->taken = step == DIAL_ANSWERED || (step == DIAL_FAILED && error != -ETIMEDOUT);
-	if (step != DIAL_CONNECTED && should_ask_again(p)) {
+	p->was_moved = step != DIAL_CONNECTED && has_lost_queue(p);
+	/* Another worker may have answered, so `brood probe` asks again. */
+	if (p->was_moved && p->fn && time_left_ms(p) > RETRY_HTTP_MAX) {
 		dial_again(p);
 		return;
 	}
@@ -697,6 +711,35 @@ awaits_port(const struct probe *p, const struct aim *aim)
 	       (aim->conf->ready == READY_TCP || aim->conf->ready == READY_HTTP);
 }
 
+/* Runs just before a health check would time out: libuv runs timers that are due together in the order in
+ * which they were started. */
+static void
+postpone_timeout(struct probe *p)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+	uint64_t due_us = w ? health_deadline_us(w) : 0, now_us = clock_now_us();
+	uint64_t left_ms = due_us > now_us ? (due_us - now_us) / 1000 : 0;
+
+	if (left_ms == 0)
+		return;
+	wait(p, left_ms, postpone_timeout);
+	if (p->dial)
+		dial_set_timeout(p->dial, left_ms);
+	else
+		program_set_timeout(p->program, left_ms);
+}
+
+static void
+prepare_check(struct probe *p, const struct aim *aim)
+{
+	struct probe *test = procs_find(p->l, p->worker)->balance->probe;
+
+	/* Without IPv4, both connections need the same source port. */
+	if (test && test->dial && aim->conf->probe_path && aim->listener && aim->listener->v6only)
+		dial_again(test);
+	wait(p, aim->conf->probe_timeout_ms, postpone_timeout);
+}
+
 static void
 dial(struct probe *p)
 {
@@ -716,6 +759,8 @@ dial(struct probe *p)
 	}
 	if (!p->paused)
 		p->paused = activity_pause(p->l, aim.worker->app->name);
+	if (p->kind == PROBE_HEALTH && !p->fn)
+		prepare_check(p, &aim);
 	if (p->kind == PROBE_READY || (p->kind == PROBE_HEALTH && !p->fn && aim.conf->probe_argv)) {
 		run_program(p, aim.conf);
 		return;
@@ -766,14 +811,19 @@ void
 probe_begin(struct loop *l, const struct action *a)
 {
 	struct proc *proc = procs_find(l, a->worker);
+	struct probe **place;
 
 	if (!proc)
 		return; /* the worker has died, and the core gets that event */
-	probe_end(proc);
+	place = a->probe.kind == PROBE_HEALTH ? &proc->balance->check : &proc->balance->probe;
+	if (a->probe.ends_check)
+		probe_end(proc);
+	else if (*place)
+		end(*place);
 	if (a->probe.kind == PROBE_NONE)
 		return;
-	proc->balance->probe = probe_new(l, a->worker, a->probe.kind);
-	if (!proc->balance->probe) {
+	*place = probe_new(l, a->worker, a->probe.kind);
+	if (!*place) {
 		const struct event ev = {
 		    .kind = EVENT_PROBED,
 		    .worker = a->worker,
@@ -785,17 +835,19 @@ probe_begin(struct loop *l, const struct action *a)
 	}
 	/* Connect after this step of the core, because the same list of actions may still steer the
 	 * listener. */
-	wait(proc->balance->probe, 0, dial);
+	wait(*place, 0, dial);
 }
 
 void
 probe_end(struct proc *proc)
 {
-	struct probe *p = proc->balance->probe;
+	struct probe *p = proc->balance->probe, *check = proc->balance->check;
 
-	proc->balance->probe = NULL;
+	proc->balance->probe = proc->balance->check = NULL;
 	if (p)
 		end(p);
+	if (check)
+		end(check);
 }
 
 /* --- for operators -------------------------------------------------------------------------- */

@@ -27,6 +27,7 @@
 struct program {
 	struct loop *loop;
 	struct tracked *process;
+	uint64_t timeout_ms; /* as configured */
 	int said_fd; /* standard output and error */
 	program_fn fn;
 	void *arg;
@@ -45,7 +46,7 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 		return;
 	}
 	if (tracked_expired_ms(p->process) > 0) {
-		units_format_duration_ms(tracked_expired_ms(p->process), name, sizeof(name));
+		units_format_duration_ms(p->timeout_ms, name, sizeof(name));
 		str_addf(out, "timed out after %s", name);
 	} else if (WIFSIGNALED(wait_status)) {
 		str_addf(out, "killed by SIG%s", signal_to_string(WTERMSIG(wait_status), name));
@@ -102,7 +103,7 @@ program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t time
 
 	if (!p)
 		return w ? -ENOMEM : -ESRCH;
-	*p = (struct program){.loop = l, .fn = fn, .arg = arg};
+	*p = (struct program){.loop = l, .timeout_ms = timeout_ms, .fn = fn, .arg = arg};
 	r = p->said_fd = memfile_new("probe", "", 0, SAID_BYTES_MAX);
 	if (r >= 0)
 		r = start(p, w, argv);
@@ -113,6 +114,12 @@ program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t time
 	tracked_set_timeout(p->process, timeout_ms, 0);
 	*ret = p;
 	return 0;
+}
+
+void
+program_set_timeout(struct program *p, uint64_t timeout_ms)
+{
+	tracked_set_timeout(p->process, timeout_ms, 0);
 }
 
 void

@@ -21,6 +21,8 @@ typedef void (*program_fn)(void *arg, bool ok, const char *what);
  * process group are killed. Calls fn once, later. Returns 0 or a negative errno. */
 int program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t timeout_ms,
     program_fn fn, void *arg, struct program **ret);
+/* Restarts the timeout of a program that is still running. */
+void program_set_timeout(struct program *p, uint64_t timeout_ms);
 /* Kills the program if it still runs; fn is not called any more. The owner must call this in all cases,
  * also after fn. NULL is allowed. */
 void program_close(struct program *p);

@@ -372,8 +372,9 @@ is_news(const struct action *a)
 	switch (a->kind) {
 	case ACTION_TRANSITION:
 		/* Short stalls may come and go often, and the next master finds them by itself. */
-		return !a->transition.of_worker ||
-		       (a->transition.from != WORKER_STALLED && a->transition.to != WORKER_STALLED);
+		return !a->transition.of_worker || (a->transition.to != WORKER_STALLED &&
+		                                       (a->transition.from != WORKER_STALLED ||
+		                                           a->transition.to != WORKER_READY));
 	case ACTION_NOTE:
 		/* A rollout or a release command can advance without a worker changing state. */
 		return a->note.kind == NOTE_ROLLOUT_HELD || a->note.kind == NOTE_ROLLOUT_DONE ||
@@ -389,7 +390,6 @@ is_news(const struct action *a)
 	case ACTION_EPOLLSET_GIVE:
 	case ACTION_EPOLLSET_JOIN:
 	case ACTION_EPOLLSET_CUT:
-	case ACTION_REDISTRIBUTE:
 	case ACTION_ANSWER:
 	case ACTION_WITHDRAW:
 		return true;
@@ -417,7 +417,19 @@ recovery_note(struct loop *l, const struct action *a)
 	h->is_touched = true;
 	/* When an operator has the answer, the addresses of a stopped app shall be free. */
 	h->is_promised |= a->kind == ACTION_REPLY;
-	h->is_urgent |= is_takeover(a) && h->cost_us <= CHEAP_US;
+	if (is_takeover(a))
+		recovery_hurry(l);
+}
+
+void
+recovery_hurry(struct loop *l)
+{
+	struct recovery *h = l->master->recovery;
+
+	if (!h)
+		return;
+	h->is_touched = true;
+	h->is_urgent |= h->cost_us <= CHEAP_US;
 }
 
 void

@@ -27,7 +27,9 @@ void recovery_settle(struct loop *l);
 void recovery_touch(struct loop *l);
 /* The same for one that a client is about to hear of. */
 void recovery_promise(struct loop *l);
-/* The same for a port that an app has lost without an event. */
+/* Call this in a step whose change the next master must not miss. A cheap record is renewed in that step. */
+void recovery_hurry(struct loop *l);
+/* Schedules a renewal for a port that an app has lost without an event. */
 void recovery_on_port_closed(struct loop *l);
 /* Renews the record now if it lacks what an operator asked for. Call this before writing to clients. */
 void recovery_commit(struct loop *l);

@@ -26,7 +26,8 @@
  *   (5) Or CORE_CHANNEL_END_MS after it has closed its channel.
  *   (6) At least abort_timeout if it drained first; at most CORE_QUICK_STOP_MS in a quick shutdown.
  *
- * stop_timeout counts from the end of `delay`. A missed deadline in the steps from `cut` to `agreed`
+ * stop_timeout counts from the end of `delay`. While the app keeps running, it starts over with each
+ * connection that the worker accepts in `cut`. A missed deadline in the steps from `cut` to `agreed`
  * leads straight to `signalled`, where a worker that is still starting begins. The watchdog begins at
  * `aborted`, and a frozen worker of an idle app at `signalled` (sleep.c). All workers drain in
  * parallel, so one worker's deadlines bound the whole stop.
@@ -265,13 +266,48 @@ step_quiet(struct worker *w, bool has_handler)
 		arm_rest(w);
 }
 
+static bool
+keeps_running(const struct app *a)
+{
+	return a->wanted == APP_RUN && a->core->shutdown == SHUTDOWN_NONE;
+}
+
+static bool
+takes_handoff_from(const struct worker *successor, const struct worker *w)
+{
+	if (!worker_serves(successor) || !successor->generation->plan.takes_handoff ||
+	    successor->generation != w->app->generation)
+		return false;
+	for (unsigned i = 0; i < w->shown.at.len; i++)
+		if (!addresses_contain(&successor->shown.at, w->shown.at.text[i]))
+			return false;
+	return true;
+}
+
+/* Node.js accepts one connection in each turn of its loop, and kept-alive clients can make a turn last
+ * for seconds. So the master hands its queue to the other workers. */
+static bool
+can_hand_off_queue(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	if (!w->generation->plan.takes_handoff || !keeps_running(a) || steer_is_sticky(a) ||
+	    w->slot->drained || worker_queue_len(w) == 0)
+		return false;
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (takes_handoff_from(a->slots[i]->current, w))
+			return true;
+	return false;
+}
+
 /* New connections go to other workers from this step on. Neighbours that accept from the same socket, or from
  * all sockets with their epoll sets, take what waits there. Without any, the worker takes it, and is told to go
  * when its queue is empty. */
 static void
 step_cut(struct worker *w)
 {
-	bool has_heirs = w->has_epollset ? epollset_has_other(w) : pair_has_successor(w);
+	bool has_heirs = w->has_epollset ? epollset_has_other(w)
+	                                 : pair_has_successor(w) || can_hand_off_queue(w);
 
 	steer_touch(w->app);
 	if (w->has_epollset && (has_heirs || !worker_is_steered(w)))
@@ -286,6 +322,8 @@ step_cut(struct worker *w)
 		step_quiet(w, false);
 		return;
 	}
+	/* A replacement for the sake of a queue (acceptqueue.c) must not cause the next one. */
+	w->slot->unemptied_by = w->cause == CAUSE_REQUEST ? 0 : w->generation->number;
 	watch(w, WATCH_EMPTY);
 	arm_rest(w);
 }
@@ -307,11 +345,23 @@ leave_delay_over(struct worker *w)
 		step_cut(w);
 }
 
+/* This cannot go on forever, because no new client reaches the queue. */
+void
+leave_on_progress(struct worker *w)
+{
+	if (w->step != LEAVE_CUT || !keeps_running(w->app) || pair_is_served(w) ||
+	    steer_reaches(w->app, worker_home(w), w->seat))
+		return;
+	w->drain.started_us = w->app->core->now_us;
+	arm_rest(w);
+}
+
 void
 leave_on_emptied(struct worker *w, bool has_handler)
 {
 	if (w->step != LEAVE_CUT)
 		return;
+	w->slot->unemptied_by = 0;
 	if (w->has_epollset)
 		action_push_worker(w, ACTION_EPOLLSET_CUT);
 	step_quiet(w, has_handler);
@@ -363,7 +413,7 @@ void
 leave_left_behind(struct worker *w, unsigned left, const char *reason)
 {
 	w->drain.leftovers_only = true;
-	w->speaks = w->has_epollset = w->probing = false;
+	w->speaks = w->has_epollset = w->probing = w->serving.is_checking = false;
 	link_leaving(w);
 	/* A stop_command that is still running counts as one of them. */
 	if (w->step < LEAVE_KILLED &&

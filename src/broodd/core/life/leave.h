@@ -59,6 +59,8 @@ void leave_on_emptied(struct worker *w, bool has_handler);
 /* EVENT_QUIET: no connection has a request inside, or a worker that has closed its servers is done. unknown: the
  * master can't find out, and does not wait. */
 void leave_on_quiet(struct worker *w, bool unknown);
+/* A draining worker has accepted a connection from its queue. */
+void leave_on_progress(struct worker *w);
 /* The time for the present step is over. */
 void leave_on_deadline(struct worker *w);
 

@@ -1,21 +1,19 @@
 /*
- * stall: finds workers that serve but accept no connections, and asks for health probes. The accept
- * queue of a worker's own socket shows a stall (queues.c). On the shared epoll set it does not, because
- * a neighbour accepts in the worker's place. The watchdog pings workers that use their channel; a
- * worker that sends WATCHDOG=1 by itself is not pinged. The master tests a worker that does neither
- * with a connection after the worker has used much CPU time, so that idle workers cost nothing. New
- * connections are steered around a stalled worker, and its queue is redistributed to the others
- * where that is safe. The master tests the worker with connections until it accepts one. A worker
- * that stays stalled for the time of the key `watchdog` is aborted. A worker may also report that its
- * event loop is blocked. It is then stalled for as long as it keeps saying so.
+ * stall: a worker is stalled while it leaves connections waiting (progress.c), misses a ping, or keeps
+ * reporting a blocked event loop. The watchdog aborts one that stays stalled without any progress.
+ *
+ * The watchdog pings workers that use their channel, unless they send WATCHDOG=1 by themselves. A worker
+ * that does neither gets a test connection after it has used much CPU time, so idle workers cost nothing.
  */
 #include "broodd/core/life/stall.h"
 
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
-#include "broodd/core/deploy/proof.h"
+#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
 
 #define NEVER           UINT64_MAX
@@ -79,7 +77,7 @@ stall_on_busy(struct worker *w)
 {
 	if (w->state != WORKER_READY || !is_watched_by_cpu(w))
 		return;
-	if (w->probing) {
+	if (w->probing || w->serving.is_checking) {
 		watch_cpu(w);
 		return;
 	}
@@ -88,31 +86,13 @@ stall_on_busy(struct worker *w)
 	arm_check(w, w->app->core->now_us + CORE_STALL_LONG_MS * 1000);
 }
 
-/* Returns the name of the app's health probe for messages, which is its path or its program; NULL if there
- * is none. */
-static const char *
-probe_name(const struct conf_app *conf)
-{
-	return conf->probe_path ? conf->probe_path : conf->probe_argv ? conf->probe_argv[0] : NULL;
-}
-
-static void
-arm_probe(struct worker *w)
-{
-	const struct conf_app *conf = w->generation->conf;
-	struct core *c = w->app->core;
-
-	if (probe_name(conf))
-		timer_arm(&c->timers, &w->probe, c->now_us + conf->probe_interval_ms * 1000);
-}
-
 void
 stall_begin(struct worker *w)
 {
-	w->serving.queue_since_us = w->serving.stalled_us = w->serving.blocked_us = 0;
+	w->serving.stalled_us = w->serving.blocked_us = 0;
 	w->serving.queue_len = 0;
 	arm_ping(w);
-	arm_probe(w);
+	health_schedule(w);
 	watch_cpu(w);
 }
 
@@ -131,8 +111,9 @@ stall_end(struct worker *w)
 	timer_drop(&c->timers, &w->check);
 	timer_drop(&c->timers, &w->probe);
 	w->serving.stalled_us = w->serving.blocked_us = 0;
-	if (w->probing)
-		worker_probe(w, PROBE_NONE);
+	if (w->probing || w->serving.is_checking)
+		action_push_worker(w, ACTION_PROBE)->probe.ends_check = true;
+	w->probing = w->serving.is_checking = false;
 }
 
 /* --- stalled and back ---------------------------------------------------------------------- */
@@ -145,6 +126,7 @@ tell_stalled(struct worker *w, const char *reason)
 	struct slot *s = w->slot;
 
 	w->serving.stall_logged = true;
+	steer_touch(w->app);
 	if (s->stalls_untold > 0)
 		note_worker(w, NOTE_STALLED, true, "%s (after %llu shorter stalls)", reason,
 		    (unsigned long long)s->stalls_untold);
@@ -194,15 +176,11 @@ stall_mark(struct worker *w, bool silent, const char *reason)
 	w->slot->stalls++;
 	w->serving.missed_ping = silent;
 	w->serving.stalled_us = c->now_us;
-	if (!silent) {
-		worker_probe(w, PROBE_ACCEPT);
-		if (!timer_is_armed(&w->probe))
-			arm_probe(w); /* that canceled a health check */
-	}
 	arm_patience(w);
 }
 
-void
+/* how: begins the reason, which ends with the length of the stall. */
+static void
 stall_recover(struct worker *w, const char *how)
 {
 	struct core *c = w->app->core;
@@ -219,12 +197,13 @@ stall_recover(struct worker *w, const char *how)
 	w->serving.stall_logged = false;
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
-	w->serving.stalled_us = w->serving.blocked_us = w->serving.queue_since_us = 0;
-	w->serving.queue_len = 0;
+	w->serving.stalled_us = w->serving.blocked_us = 0;
+	w->serving.queue_since_us = c->now_us;
+	w->serving.accepts_then = w->app->accepts;
+	w->serving.is_passed_over = false;
 	arm_ping(w);
 	watch_cpu(w);
-	if (!timer_is_armed(&w->probe))
-		arm_probe(w);
+	health_schedule(w);
 }
 
 /* The watchdog counts from now, since the report may have waited in the socket for a long time. */
@@ -236,8 +215,7 @@ begin_block(struct worker *w)
 	/* A neighbor may accept the test connection, so that would prove nothing. */
 	if (w->probing && (w->state == WORKER_STALLED || w->serving.cpu_probe_pending))
 		worker_probe(w, PROBE_NONE);
-	if (!w->probing && !timer_is_armed(&w->probe))
-		arm_probe(w);
+	health_schedule(w);
 	w->serving.cpu_probe_pending = false;
 	if (w->state == WORKER_READY)
 		stall_mark(w, true, reason);
@@ -255,6 +233,8 @@ stall_on_blocked(struct worker *w, bool is_blocked)
 	if (!is_blocked) {
 		if (w->serving.blocked_us != 0)
 			stall_recover(w, "event loop running again; back in service");
+		else
+			progress_on_response(w);
 		return;
 	}
 	if (w->serving.blocked_us == 0)
@@ -387,68 +367,45 @@ stall_on_check(struct worker *w)
 	}
 }
 
-/* --- probes -------------------------------------------------------------------------------- */
+/* --- progress and test connections --------------------------------------------------------- */
 
-/* Returns true if the master is waiting for a stalled worker to accept its test connection. */
-static bool
-awaits_accept(const struct worker *w)
+bool
+stall_awaits_accept(const struct worker *w)
 {
 	return w->state == WORKER_STALLED && !w->serving.missed_ping && w->serving.blocked_us == 0;
 }
 
-/*
- * A stalled worker's queue may be moved to other workers, which fails an HTTP check at once. So checks
- * resume only when the stall has outlasted probe_timeout, when that check would have timed out anyway.
- */
-static bool
-may_check_health(const struct worker *w)
-{
-	uint64_t timeout_us = w->generation->conf->probe_timeout_ms * 1000;
-
-	if (awaits_accept(w))
-		return w->app->core->now_us >= w->serving.stalled_us + timeout_us;
-	return (w->state == WORKER_READY || w->serving.blocked_us != 0) && !w->probing;
-}
-
 void
-stall_on_probe_due(struct worker *w)
+stall_on_progress(struct worker *w)
 {
-	if (may_check_health(w) && w->replace_cause == CAUSE_NONE)
-		worker_probe(w, PROBE_HEALTH);
-	else
-		arm_probe(w);
+	if (!stall_awaits_accept(w))
+		return;
+	if (w->serving.stall_logged) {
+		stall_recover(w, "accepting connections again");
+		return;
+	}
+	w->serving.stalled_us = w->app->core->now_us;
+	arm_patience(w);
 }
 
-static void
-on_health(struct worker *w, const struct event *ev)
+/*
+ * Waiting clients are the test, and only an empty queue needs a connection to show when the worker is
+ * free. But the clients may be waiting at an address that the program does not read, so it is always
+ * tested before the stall is logged or the watchdog acts.
+ */
+void
+stall_on_sample(struct worker *w, const struct queue_sample *q)
 {
-	const struct conf_app *conf = w->generation->conf;
-	const char *what = ev->probed.what ? ev->probed.what : "";
-	char text[ACTION_TEXT_MAX];
+	uint64_t limit_ms = patience_ms(w), age_us = w->app->core->now_us - w->serving.stalled_us;
+	bool is_empty = q->len <= q->elsewhere;
 
-	if (ev->probed.unknown) {
-		note_worker(w, NOTE_PROBE_FAILED, true, "health check skipped: %s", what);
+	if (!stall_awaits_accept(w))
 		return;
-	}
-	arm_probe(w);
-	if (ev->probed.ok || w->serving.is_attached) {
-		w->serving.probe_failures = 0;
-		return;
-	}
-	w->serving.probe_failures++;
-	note_worker(w, NOTE_PROBE_FAILED, true, "health check %s failed (%u of %u): %s",
-	    probe_name(conf), w->serving.probe_failures, conf->probe_failures, what);
-	text_format(text, "health check %s failed: %s", probe_name(conf), what);
-	if (proof_refute(w, text))
-		return;
-	if (w->serving.probe_failures < conf->probe_failures || w->replace_cause != CAUSE_NONE ||
-	    w->slot->current != w)
-		return;
-	if (worker_runs_once(w))
-		return;
-	text_format(text, "health check %s failed %u times: %s", probe_name(conf),
-	    w->serving.probe_failures, what);
-	worker_want_replacement(w, CAUSE_PROBE, text, 0);
+	if (limit_ms == 0 || limit_ms > CORE_STALL_LONG_MS)
+		limit_ms = CORE_STALL_LONG_MS;
+	/* A move takes the last test connection along. */
+	if (w->probing ? is_empty && q->was_moved : is_empty || age_us >= limit_ms * 1000 / 2)
+		worker_probe(w, PROBE_ACCEPT);
 }
 
 void
@@ -456,13 +413,6 @@ stall_on_probed(struct worker *w, const struct event *ev)
 {
 	if (!worker_serves(w))
 		return; /* the probe ended just before the worker was told to leave */
-	if (ev->probed.kind == PROBE_HEALTH &&
-	    (w->state == WORKER_READY || !w->serving.missed_ping)) {
-		on_health(w, ev);
-		if (awaits_accept(w))
-			worker_probe(w, PROBE_ACCEPT);
-		return;
-	}
 	if (w->serving.cpu_probe_pending) {
 		arm_ping(w);
 		if (ev->probed.unknown)
@@ -470,7 +420,7 @@ stall_on_probed(struct worker *w, const struct event *ev)
 		else
 			watch_cpu(w);
 	}
-	if (ev->probed.kind != PROBE_ACCEPT || !awaits_accept(w))
+	if (ev->probed.kind != PROBE_ACCEPT || !stall_awaits_accept(w))
 		return;
 	if (ev->probed.ok)
 		stall_recover(w, "accepting connections again");

@@ -1,5 +1,5 @@
 /*
- * stall: finds workers that serve but accept no connections, and asks for health probes.
+ * stall: takes a worker into and out of WORKER_STALLED, and runs the watchdog.
  */
 #ifndef BROOD_CORE_STALL_H
 #define BROOD_CORE_STALL_H
@@ -11,6 +11,7 @@
 struct app;
 struct core;
 struct event;
+struct queue_sample;
 struct worker;
 
 /* Starts the watchdog and the health probes of a worker that begins to serve. */
@@ -21,10 +22,14 @@ void stall_resume(struct worker *w);
 void stall_end(struct worker *w);
 
 /* The worker accepts no connections: new ones go around it, and the watchdog waits for its recovery. silent: it has not
- * answered a ping; otherwise its queue shows the stall, and the master tests it with connections. */
+ * answered a ping; otherwise it has left a connection waiting. */
 void stall_mark(struct worker *w, bool silent, const char *reason);
-/* The worker accepts again. how: begins the reason, which ends with the length of the stall. */
-void stall_recover(struct worker *w, const char *how);
+/* Returns true if the worker is stalled, and accepting a test connection would end that. */
+bool stall_awaits_accept(const struct worker *w);
+/* Restarts the clock of such a stall, or ends the stall if it was logged. */
+void stall_on_progress(struct worker *w);
+/* Sends such a worker a test connection if the sample of its queue calls for one. */
+void stall_on_sample(struct worker *w, const struct queue_sample *q);
 /* Gives all workers gap_us more time: the master itself did not run for so long, and heard none. */
 void stall_forgive(struct core *c, uint64_t gap_us);
 
@@ -44,7 +49,5 @@ void stall_on_busy(struct worker *w);
 void stall_on_probed(struct worker *w, const struct event *ev);
 /* The timer `check` of a worker is due. */
 void stall_on_check(struct worker *w);
-/* The timer `probe` of a worker is due: the time for the next health probe. */
-void stall_on_probe_due(struct worker *w);
 
 #endif

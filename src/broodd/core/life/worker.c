@@ -15,6 +15,7 @@
 #include "broodd/core/deploy/errorrate.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/deploy/headroom.h"
+#include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/oom.h"
 #include "broodd/core/sockets/pair.h"
@@ -60,7 +61,7 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 	if (!served || !serves)
 		timer_drop(&c->timers, &w->timer);
 	if (to == WORKER_DEAD)
-		w->probing = false; /* the probe ends with the process */
+		w->probing = w->serving.is_checking = false; /* both end with the process */
 	if (!serves)
 		timer_drop(&c->timers, &w->check);
 	if (served && !serves) {
@@ -199,6 +200,10 @@ on_replace_due(struct worker *w)
 static void
 on_probed(struct worker *w, const struct event *ev)
 {
+	if (ev->probed.kind == PROBE_HEALTH) {
+		health_on_result(w, ev);
+		return;
+	}
 	if (ev->probed.again) {
 		(void)snprintf(
 		    w->startup.probe_error, sizeof(w->startup.probe_error), "%s", ev->probed.what);

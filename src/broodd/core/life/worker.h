@@ -8,7 +8,7 @@
  *   spawn.c     idle: how the worker gets its process
  *   readiness.c starting: when it counts as ready
  *   spare.c     parked: a spare has booted, and waits between two times of starting until a slot needs it
- *   stall.c     ready and stalled: whether it accepts connections; queues.c sees that, too
+ *   stall.c     ready and stalled: the watchdog. progress.c tells busy from hung; health.c has the checks
  *   recycle.c   ready: the limits after which another worker replaces it
  *   leave.c     draining and stopping: how it is brought to its end
  *   death.c     dead: why its process has ended, and what its slot learns

@@ -228,10 +228,7 @@ struct app {
 	uint64_t accepted_us; /* when a queue was last seen to get shorter; 0 = never */
 	bool held_off; /* until a worker is ready again */
 	bool shares; /* some worker has, or had, the socket of a neighbor (pair.c) */
-	/* How long a queue may make no progress, if longer than stall_after. The limit is raised when all workers
-	 * appear stalled at once, and halved at still_limit_due_us. */
-	uint64_t still_limit_us;
-	uint64_t still_limit_due_us;
+	uint64_t accepts; /* the sum of queue_sample.accepted (progress.c) */
 
 	/* Counters and log rate limits */
 	unsigned alive; /* workers with a process, all generations */

@@ -69,6 +69,8 @@ struct slot {
 	bool had_port; /* a sample has shown one of its workers listening (ownport.h) */
 	unsigned queued[2]; /* consecutive samples in which that seat's queue was not empty */
 	unsigned queue_len[2]; /* in the last sample */
+	unsigned
+	    unemptied_by; /* the generation of a draining worker that has not emptied its queue, or 0 */
 
 	/* When the next one starts (backoff.c) */
 	struct backoff backoff;

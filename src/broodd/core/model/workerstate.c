@@ -12,6 +12,12 @@ worker_serves(const struct worker *w)
 }
 
 /* A program that binds its own sockets gets no connections steered to it before it listens. */
+unsigned
+worker_queue_len(const struct worker *w)
+{
+	return w->app->slots[worker_home(w)]->queue_len[w->seat];
+}
+
 bool
 worker_is_steered(const struct worker *w)
 {

@@ -74,15 +74,21 @@ struct worker_startup {
 	uint64_t missed_us; /* when a sample last showed that a child had lived unseen, or 0 */
 };
 
-/* READY and STALLED (stall.c, acceptqueue.c, recycle.c). */
+/* READY and STALLED (progress.c, stall.c, health.c, recycle.c). */
 struct worker_serving {
 	unsigned probe_failures; /* consecutive failed health checks */
+	bool is_checking; /* a health check is under way */
+	uint64_t check_since_us; /* its timeout counts from here */
+	unsigned check_ahead; /* clients that are queued ahead of it */
 	bool is_attached; /* it may be at a breakpoint, so silence is no evidence */
 	unsigned queue_len; /* of its accept queue, in the last sample */
-	uint64_t queue_since_us; /* since when the queue has not become shorter; 0 = it is empty */
+	uint64_t queue_since_us; /* since when the queue has stood still, unless it is empty */
+	uint64_t accepts_then; /* app->accepts when it last accepted a connection */
+	bool is_passed_over; /* STALLED: a shared queue would have served its clients long ago */
+	uint64_t steered_us; /* when a steering table that named its seat was last replaced */
 	bool ping_pending; /* READY: it has not answered the last ping yet */
 	bool cpu_probe_pending; /* READY: it is being tested because of its CPU usage */
-	uint64_t stalled_us; /* STALLED: since when; otherwise 0 */
+	uint64_t stalled_us; /* STALLED: since when, or its last progress; otherwise 0 */
 	bool missed_ping; /* STALLED: the evidence is an unanswered ping, not its queue */
 	uint64_t blocked_us; /* STALLED: when it last reported a blocked event loop, or 0 */
 	bool stall_logged; /* STALLED: the stall was logged, so its end will be too */
@@ -155,7 +161,7 @@ struct worker {
 	struct timer probe; /* READY: next health probe */
 	struct timer life; /* STARTING: next sample of its children; READY: expires_us, or the time
 			    * to see whether it counts requests */
-	bool probing; /* ACTION_PROBE is out and not answered */
+	bool probing; /* ACTION_PROBE is out and not answered; health checks do not count */
 	enum probe_kind probe_kind; /* of the last ACTION_PROBE */
 
 	/* Process (spawn.c, death.c, oom.c) */
@@ -203,6 +209,8 @@ worker_home(const struct worker *w)
 bool worker_serves(const struct worker *w);
 /* Returns true if the master steers connections to a listening socket that only this worker has. */
 bool worker_is_steered(const struct worker *w);
+/* Returns how many connections were waiting at the seat of a slot's worker in the last sample. */
+unsigned worker_queue_len(const struct worker *w);
 /* Returns true if the worker runs a job that must not be begun anew, such as a migration. */
 bool worker_runs_once(const struct worker *w);
 /* Returns true if the worker serves no port, so that it may be finishing a long job when it is stopped. */

@@ -3,13 +3,15 @@
  *
  * Every CORE_LOAD_MS the loop says how much processor time the workers have used. The app gets more of
  * them after two periods in a row in which they were busy for most of the time, or in which connections
- * waited at each of them at most looks. It gets one less after a minute in which the others could have
+ * waited at most looks, at least one per worker. It gets one less after a minute in which the others could have
  * done the work with ease. The bounds are far apart, so that the number does not swing.
  */
 #include "broodd/core/slots/scaling.h"
 
+#include "broodd/core/life/progress.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 
 #define BUSY_PERCENT 80
 #define CALM_PERCENT 50
@@ -33,8 +35,13 @@ scaling_on_queues(struct app *a, const struct queue_sample *items, size_t len)
 
 	if (!is_wanted(a))
 		return;
-	for (size_t i = 0; i < len; i++)
-		full += items[i].len > 0 ? app_count_slots_at(a, items[i].slot, items[i].seat) : 0;
+	for (const struct queue_sample *q = items; q < items + len; q++) {
+		/* A hung worker's queue says little about the load. */
+		bool is_stuck =
+		    q->len > 0 && progress_pace(app_find_reader(a, q->slot, q->seat)) == PACE_HUNG;
+
+		full += (is_stuck ? 1 : q->len) * app_count_slots_at(a, q->slot, q->seat);
+	}
 	a->scaling.looks++;
 	a->scaling.full += serving > 0 && full >= serving;
 }

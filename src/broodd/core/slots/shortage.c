@@ -35,7 +35,7 @@ static bool
 may_free_descriptors(const struct core *c)
 {
 	for (const struct worker *w = c->workers; w; w = w->by_id.next)
-		if (w->pid != 0 && w->state != WORKER_READY)
+		if (w->pid != 0 && !worker_serves(w))
 			return true;
 	return false;
 }

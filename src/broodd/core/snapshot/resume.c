@@ -14,6 +14,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/deploy/headroom.h"
+#include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/readiness.h"
 #include "broodd/core/life/recycle.h"
@@ -49,7 +50,11 @@ forget_samples(struct core *c)
 {
 	for (struct worker *w = c->workers; w; w = w->by_id.next) {
 		w->serving.queue_len = 0;
-		w->serving.queue_since_us = 0;
+		/* The new master samples no empty queue, and so would never start this test. */
+		if (!w->probing && stall_awaits_accept(w)) {
+			w->probing = true;
+			w->probe_kind = PROBE_ACCEPT;
+		}
 	}
 	for (struct app *a = c->apps; a; a = a->next) {
 		for (unsigned i = 0; i < a->slots_len; i++) {
@@ -66,7 +71,9 @@ restart_watchdog(struct worker *w)
 {
 	w->state = WORKER_READY; /* if it is stalled, its queue shows that again */
 	w->probing = w->serving.stall_logged = w->serving.missed_ping = false;
+	w->serving.is_checking = false;
 	w->serving.probe_failures = 0;
+	timer_drop(&w->app->core->timers, &w->probe);
 	w->alive_us = w->app->core->now_us;
 	stall_begin(w);
 	recycle_begin(w);
@@ -136,6 +143,8 @@ resume_worker(struct worker *w, bool is_stale)
 	}
 	if (w->probing)
 		worker_probe(w, w->probe_kind);
+	if (w->serving.is_checking)
+		health_resume(w);
 	if (w->step == LEAVE_CUT || w->step == LEAVE_QUIET)
 		action_push_worker(w, ACTION_WATCH)->watch.kind =
 		    w->step == LEAVE_CUT ? WATCH_EMPTY : WATCH_QUIET;
@@ -206,6 +215,13 @@ resume_app(struct app *a, bool is_stale)
 void
 resume_core(struct core *c, uint64_t saved_us, bool is_stale)
 {
+	for (struct worker *w = c->workers; w; w = w->by_id.next) {
+		/* Older snapshots record a health check like any other probe. */
+		if (w->probing && w->probe_kind == PROBE_HEALTH) {
+			w->probing = false;
+			w->serving.is_checking = true;
+		}
+	}
 	if (c->now_us > saved_us) {
 		postpone_deadlines(c, c->now_us - saved_us);
 		forget_samples(c);

@@ -1,132 +1,21 @@
 /*
- * acceptqueue: see the header. The stall limit says for how long a queue may stand still. It rises while all workers are
- * slow, since the machine or the load is the cause then, and no worker is better than another (R7).
+ * acceptqueue: a client that is moved behind others loses its place. So a busy worker's queue moves only to
+ * workers that are free. A queue that has a hung reader, or none, may also move to busy ones.
  */
 #include "broodd/core/sockets/acceptqueue.h"
 
-#include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/slots/slot.h"
-#include "broodd/core/life/stall.h"
+#include "broodd/core/life/health.h"
+#include "broodd/core/life/progress.h"
+#include "broodd/core/life/worker.h"
 #include "broodd/core/sockets/steeringset.h"
 
 #define REDISTRIBUTE_LOOKS \
 	16 /* looks at a queue that nobody reads, between two attempts to give it away */
-#define NEW_STALL_US 2000 /* a stall that is younger was found at this look */
-
-/* Returns true if no other worker accepts connections. If all look stalled, the machine or the load is the cause, and
- * steering around one worker would only burden the others (R7). */
-static bool
-is_last_that_takes(const struct worker *w)
-{
-	const struct app *a = w->app;
-
-	for (unsigned i = 0; i < a->slots_len; i++) {
-		const struct worker *other = a->slots[i]->current;
-
-		if (other && other != w && other->state == WORKER_READY &&
-		    (worker_home(other) != worker_home(w) || other->seat != w->seat))
-			return false;
-	}
-	return true;
-}
-
-/* Returns for how long the queue of a worker may stand still. */
-static uint64_t
-still_limit_us(const struct worker *w)
-{
-	uint64_t us = w->generation->conf->stall_after_ms * 1000;
-
-	return us > w->app->still_limit_us ? us : w->app->still_limit_us;
-}
-
-static uint64_t
-still_us(const struct worker *w)
-{
-	return w->serving.queue_since_us != 0 ? w->app->core->now_us - w->serving.queue_since_us
-	                                      : 0;
-}
-
-/* All workers are this slow now, so the stall limit rises, and the stalled ones that are below it recover. A worker
- * that has stood still for longer stays stalled. Otherwise one that hangs would recover each time when all are slow,
- * and the watchdog would never end it. */
-static void
-allow_more(struct worker *last)
-{
-	struct app *a = last->app;
-	uint64_t most_us = 2 * last->generation->conf->stall_after_ms * 1000;
-	uint64_t us = still_limit_us(last), still = still_us(last);
-
-	if (most_us < CORE_ALL_STALLED_MS * 1000)
-		most_us = CORE_ALL_STALLED_MS * 1000;
-	us = 2 * (us > still ? us : still);
-	if (us > most_us)
-		us = most_us;
-	a->still_limit_us = us;
-	a->still_limit_due_us = a->core->now_us + CORE_ALL_STALLED_FORGET_MS * 1000;
-	for (unsigned i = 0; i < a->slots_len; i++) {
-		struct worker *w = a->slots[i]->current;
-		uint64_t since_us = w ? w->serving.queue_since_us : 0;
-
-		if (!w || w->state != WORKER_STALLED || w->serving.missed_ping ||
-		    w->serving.blocked_us != 0 || still_us(w) >= us)
-			continue;
-		stall_recover(w, "all workers appeared stalled, so none is treated as stalled:");
-		w->serving.queue_since_us = since_us; /* the queue may still stand still */
-	}
-}
-
-/* Lowers the limit again, step by step. */
-static void
-allow_less(struct app *a)
-{
-	if (a->still_limit_us == 0 || a->core->now_us < a->still_limit_due_us)
-		return;
-	a->still_limit_us /= 2;
-	if (a->still_limit_us < 1000)
-		a->still_limit_us = 0;
-	a->still_limit_due_us = a->core->now_us + CORE_ALL_STALLED_FORGET_MS * 1000;
-}
-
-/* Returns true if clients stay with their slots at present. Some workers may be of a generation for which that is
- * different. */
-static bool
-is_sticky(const struct app *a)
-{
-	return a->generation->plan.affinity == AFFINITY_CLIENT;
-}
-
-/* Finds out whether the worker is stalled: its queue is not empty, and has not got shorter within the limit. */
-static void
-look_at_own(struct worker *w, unsigned len)
-{
-	struct core *c = w->app->core;
-	char limit[32], text[ACTION_TEXT_MAX];
-	unsigned before = w->serving.queue_len;
-
-	w->serving.queue_len = len;
-	if (w->state == WORKER_STALLED)
-		return; /* the master gives away what waits there */
-	if (len == 0) {
-		w->serving.queue_since_us = 0;
-		return;
-	}
-	if (w->serving.queue_since_us == 0 || len < before) {
-		w->serving.queue_since_us = c->now_us;
-		return;
-	}
-	if (w->state != WORKER_READY || is_sticky(w->app) || still_us(w) < still_limit_us(w))
-		return;
-	if (is_last_that_takes(w) && still_us(w) < CORE_STALL_LONG_MS * 1000) {
-		allow_more(w);
-		return;
-	}
-	units_format_age_ms(still_us(w) / 1000, limit, sizeof(limit));
-	text_format(text, "not accepting connections: %u queued for %s", len, limit);
-	stall_mark(w, false, text);
-}
+#define HANDSHAKE_US 250 /* between steering away from a socket and moving its queue (R4) */
 
 /* A connection is stranded (R9): the master makes a worker of the shared epoll set look again. The core does not know
  * which one is idle, so each look asks the next one. Sticky clients belong to the worker of their own slot. */
@@ -140,7 +29,7 @@ kick(struct app *a, unsigned slot, unsigned seat, unsigned looks)
 		struct worker *w = a->slots[at]->current;
 		struct action *act;
 
-		if (is_sticky(a) && at != slot)
+		if (steer_is_sticky(a) && at != slot)
 			continue;
 		if (!w || w->state != WORKER_READY || !w->has_epollset)
 			continue;
@@ -172,28 +61,6 @@ has_ring(const struct app *a)
 	return false;
 }
 
-static bool
-somebody_takes(const struct app *a)
-{
-	for (unsigned i = 0; i < a->slots_len; i++)
-		if (a->slots[i]->current && a->slots[i]->current->state == WORKER_READY)
-			return true;
-	return false;
-}
-
-/* All workers of a socket have the same queue. */
-static void
-look_at_workers(struct app *a, const struct queue_sample *q)
-{
-	for (unsigned i = q->slot; i < app_pair_end(a, q->slot); i++) {
-		struct worker *w = a->slots[i]->current;
-
-		if (worker_serves(w) && worker_home(w) == q->slot && w->seat == q->seat &&
-		    !w->has_epollset && !worker_is_lingering(w))
-			look_at_own(w, q->len);
-	}
-}
-
 /* Lets the slots that use that socket start a worker before their pause is over. */
 static void
 tell_waiting(struct app *a, const struct queue_sample *q)
@@ -212,16 +79,6 @@ reader_of(const struct app *a, const struct queue_sample *q)
 	return w && (worker_serves(w) || w->state == WORKER_DRAINING) ? w : NULL;
 }
 
-/* Returns true if new connections go to that seat. After this step they may go elsewhere. */
-static bool
-is_steered_to(const struct app *a, const struct queue_sample *q)
-{
-	for (unsigned i = 0; i < a->steer.len; i++)
-		if (a->steer.seats[i].slot == q->slot && a->steer.seats[i].seat == q->seat)
-			return true;
-	return false;
-}
-
 /* Returns true if the queue holds only a starting worker's connections to itself, which must not be moved. Call
  * this for every sample, because it keeps track of whether clients have been queued there. */
 static bool
@@ -234,8 +91,8 @@ track_own_queue(struct slot *s, const struct queue_sample *q)
 	    !steer_keeps_own(w))
 		return false;
 	listens = w->shown.listens || w->shown.takes || w->listen_call == CALL_ANSWERED;
-	w->startup.has_clients =
-	    is_steered_to(s->app, q) || (q->len > 0 && (w->startup.has_clients || !listens));
+	w->startup.has_clients = steer_reaches(s->app, q->slot, q->seat) ||
+	                         (q->len > 0 && (w->startup.has_clients || !listens));
 	return !w->startup.has_clients;
 }
 
@@ -253,37 +110,86 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 		 * start, since it has accepted that request. */
 		if (q->len < *len && a->slots[q->slot]->backoff.boot_run > 0)
 			a->slots[q->slot]->backoff.failed_run = 0;
+		if (q->len != *len && a->slots[q->slot]->leaving)
+			steer_touch(a);
 		*len = q->len;
 	}
-	if (a->generation->plan.addressable)
-		look_at_workers(a, q);
 }
 
-/* Sees to it that somebody takes what waits at that seat. */
+static bool
+may_move(const struct app *a, const struct queue_sample *q)
+{
+	return a->generation->plan.addressable && !steer_is_sticky(a) &&
+	       !steer_reaches(a, q->slot, q->seat);
+}
+
+/*
+ * A worker that hung or crashed while draining has left clients that cannot be moved. Replacing the slot's
+ * worker gives them a reader, because the next one takes the other seat. After a failed rollout, that
+ * could start the rejected code.
+ */
 static void
-help_seat(struct app *a, const struct queue_sample *q)
+find_reader(struct slot *s, unsigned seat)
+{
+	const struct app *a = s->app;
+	struct worker *w = s->current;
+
+	if (s->unemptied_by == 0 || (a->generation->moves_queues && !steer_is_sticky(a)) ||
+	    a->ops || s->next || s->leaving || !worker_serves(w) || w->back != 0 ||
+	    w->seat == seat || w->replace_cause != CAUSE_NONE)
+		return;
+	if (s->unemptied_by <= w->generation->number && !worker_runs_once(w))
+		worker_want_replacement(w, CAUSE_REQUEST, "its predecessor left clients queued", 0);
+	s->unemptied_by = 0;
+}
+
+/* Sees to it that somebody takes what waits at that seat. Returns its reader if the queue should move
+ * when its turn comes, or NULL. */
+static const struct worker *
+help_seat(struct app *a, const struct queue_sample *q, enum pace best)
 {
 	struct slot *s = q->slot < a->slots_len ? a->slots[q->slot] : NULL;
 	const struct worker *reader = s && q->seat < 2 ? reader_of(a, q) : NULL;
-	bool is_left =
-	    (!reader || reader->state == WORKER_STALLED) && a->generation->plan.addressable;
+	bool is_stalled = reader && reader->state == WORKER_STALLED;
 	/* A parked seat has no slot that could count: it is always the second look. */
 	unsigned looks = s && q->seat < 2 ? s->queued[q->seat] : 2;
 	bool is_own = s && track_own_queue(s, q) && !reader;
+	/* If queues cannot be moved, the attempt logs why. */
+	bool is_left = !reader || progress_is_overdue(reader, a->core->now_us);
 
 	if (q->len == 0 || looks < 2 || is_own)
-		return;
+		return NULL;
 	if ((!reader || reader->has_epollset) && has_ring(a)) {
 		kick(a, q->slot, q->seat, looks - 1);
-	} else if (is_left && somebody_takes(a) && !is_sticky(a) && !is_steered_to(a, q) &&
-	           (looks == 2 || looks % REDISTRIBUTE_LOOKS == 0 ||
-	               (reader && reader->serving.stalled_us != 0 &&
-	                   a->core->now_us - reader->serving.stalled_us < NEW_STALL_US))) {
+	} else if (is_stalled && reader->generation->moves_queues) {
+		if (progress_pace(reader) < best && may_move(a, q) && !health_holds_queue(reader))
+			return reader;
+	} else if (is_left && progress_pace(reader) < best && may_move(a, q) &&
+	           (looks == 2 || looks % REDISTRIBUTE_LOOKS == 0)) {
 		redistribute(a, q->slot, q->seat);
 	} else if (s && !reader) {
 		/* The connections still wait after an attempt to give them away. */
 		tell_waiting(a, q);
+		find_reader(s, q->seat);
 	}
+	return NULL;
+}
+
+/* Only the queue that has stood still for longest moves, since its receivers are no longer free afterward. */
+static void
+help_seats(struct app *a, const struct queue_sample *items, size_t len)
+{
+	enum pace best = progress_best_pace(a);
+	const struct worker *first = NULL;
+
+	for (size_t i = 0; i < len; i++) {
+		const struct worker *w = help_seat(a, &items[i], best);
+
+		if (w && (!first || progress_still_us(w) > progress_still_us(first)))
+			first = w;
+	}
+	if (first && a->core->now_us >= first->serving.steered_us + HANDSHAKE_US)
+		redistribute(a, worker_home(first), first->seat);
 }
 
 /* If no worker serves, and connections fill half of a queue, new clients are held off, so that they try again. */
@@ -314,11 +220,10 @@ queues_look(struct app *a, const struct queue_sample *items, size_t len)
 {
 	if (!a->generation)
 		return;
-	allow_less(a);
-	/* First all workers, since one may be forgiven for the sake of others. */
 	for (size_t i = 0; i < len; i++)
 		look_at_seat(a, &items[i]);
-	for (size_t i = 0; i < len; i++)
-		help_seat(a, &items[i]);
+	if (a->generation->plan.addressable)
+		progress_on_queues(a, items, len);
+	help_seats(a, items, len);
 	look_at_fullness(a, items, len);
 }

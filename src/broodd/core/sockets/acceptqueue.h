@@ -1,6 +1,5 @@
 /*
- * acceptqueue: looks at the accept queues of an app. A queue that does not get shorter shows a stalled worker. Connections
- * that wait where nobody reads are given to others.
+ * acceptqueue: decides when an accept queue moves to other workers.
  */
 #ifndef BROOD_CORE_ACCEPTQUEUE_H
 #define BROOD_CORE_ACCEPTQUEUE_H

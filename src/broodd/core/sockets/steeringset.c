@@ -4,7 +4,7 @@
  *
  *   some worker is ready          the seats of the ready ones; not those that started early, only for
  *                                 what waited at their sockets (slot_on_waiting())
- *   all that serve are stalled    all of them: no worker is better than another (R7)
+ *   all that serve are stalled    the busy ones with the shortest queue; all, if all are hung (R7)
  *   nobody serves                 the seats of the slots that will serve again: connections wait
  *                                 there, also while the old worker of a restart is ending; or nobody,
  *                                 when the app is stopped or keeps failing (held off)
@@ -17,6 +17,7 @@
  */
 #include "broodd/core/sockets/steeringset.h"
 
+#include <limits.h>
 #include <string.h>
 
 #include "lib/util/mem.h"
@@ -24,6 +25,7 @@
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
+#include "broodd/core/life/progress.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/slots/slot.h"
 
@@ -32,6 +34,21 @@ steer_touch(struct app *a)
 {
 	app_touch(a);
 	a->steer_stale = true;
+}
+
+bool
+steer_reaches(const struct app *a, unsigned slot, unsigned seat)
+{
+	for (unsigned i = 0; i < a->steer.len; i++)
+		if (a->steer.seats[i].slot == slot && a->steer.seats[i].seat == seat)
+			return true;
+	return false;
+}
+
+bool
+steer_is_sticky(const struct app *a)
+{
+	return a->generation->plan.affinity == AFFINITY_CLIENT;
 }
 
 /* A program may finish its startup with such a request just after it has become ready. The rule does not hold
@@ -170,6 +187,15 @@ add(struct steer_table *t, unsigned home, unsigned seat, bool held)
 	t->seats[t->len++] = (struct steer_seat){(uint16_t)home, (uint8_t)seat, held};
 }
 
+/* A draining worker never counts as stalled, so at a peak it would get every client. */
+static const struct worker *
+find_stand_in(const struct slot *s)
+{
+	const struct worker *w = find_delayed(s);
+
+	return w && worker_queue_len(w) > 0 && progress_best_pace(s->app) != PACE_HUNG ? NULL : w;
+}
+
 /* Adds the seats of workers in this state. early_too: also of workers that were started early, only for what waited at
  * their sockets. */
 static void
@@ -180,9 +206,27 @@ add_serving(struct steer_table *t, const struct app *a, enum worker_state state,
 		const struct worker *w = s->current;
 
 		if (!w || w->state != state || (s->early && !early_too))
-			w = state == WORKER_READY ? find_delayed(s) : NULL;
+			w = state == WORKER_READY ? find_stand_in(s) : NULL;
 		if (w)
 			add(t, worker_home(w), w->seat, false);
+	}
+}
+
+/* Fills an empty table with the seats of the busy workers that have the fewest clients waiting. */
+static void
+add_shortest(struct steer_table *t, const struct app *a)
+{
+	unsigned least = UINT_MAX;
+
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (progress_pace(w) == PACE_HUNG || progress_backlog(w) > least)
+			continue;
+		if (progress_backlog(w) < least)
+			t->len = 0;
+		least = progress_backlog(w);
+		add(t, worker_home(w), w->seat, false);
 	}
 }
 
@@ -236,10 +280,12 @@ fill(struct steer_table *t, const struct app *a)
 	t->mode = a->held_off ? STEER_HOLD : STEER_SERVE;
 	if (a->held_off)
 		return;
-	if (a->generation->plan.affinity == AFFINITY_CLIENT)
+	if (steer_is_sticky(a))
 		add_waiting(t, a, false);
 	if (t->len == 0)
 		add_serving(t, a, WORKER_READY, !somebody_takes_new(a));
+	if (t->len == 0)
+		add_shortest(t, a);
 	if (t->len == 0)
 		add_serving(t, a, WORKER_STALLED, true);
 	if (t->len == 0)
@@ -270,6 +316,12 @@ publish_table(struct app *a)
 	if (is_same(&t, &a->steer)) {
 		mem_free(t.seats);
 		return;
+	}
+	for (unsigned i = 0; i < a->steer.len; i++) {
+		unsigned slot = a->steer.seats[i].slot;
+
+		if (slot < a->slots_len && a->slots[slot]->current)
+			a->slots[slot]->current->serving.steered_us = a->core->now_us;
 	}
 	mem_free(a->steer.seats);
 	a->steer = t;

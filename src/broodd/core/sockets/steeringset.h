@@ -15,6 +15,10 @@ void steer_touch(struct app *a);
 void steer_settle(struct app *a);
 /* Rebuilds the table of a restored app for its new master, without deciding anything again. */
 void steer_resume(struct app *a);
+/* Returns true if new connections go to that seat. After this step, they may go elsewhere. */
+bool steer_reaches(const struct app *a, unsigned slot, unsigned seat);
+/* Returns true if clients stay with their slots. Workers of an older generation may have another setting. */
+bool steer_is_sticky(const struct app *a);
 /* Returns true if the connections that a slot's worker makes to its own port must reach that worker. The answer
  * changes only with the state of one of the app's workers. */
 bool steer_keeps_own(const struct worker *w);

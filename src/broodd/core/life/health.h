@@ -1,0 +1,34 @@
+/*
+ * health: the periodic health checks of the key `probe`. They run whether or not the worker is
+ * stalled, and load neither cancels nor fails one: time in a moving queue does not count, and a check
+ * that was moved to another worker is repeated.
+ */
+#ifndef BROOD_CORE_HEALTH_H
+#define BROOD_CORE_HEALTH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct event;
+struct queue_sample;
+struct worker;
+
+/* Schedules a serving worker's next check, unless one is already scheduled or under way. */
+void health_schedule(struct worker *w);
+/* Has a new master repeat the check that was under way. */
+void health_resume(struct worker *w);
+/* Returns when the check that is under way times out. Progress postpones that. */
+uint64_t health_deadline_us(const struct worker *w);
+/* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
+bool health_holds_queue(const struct worker *w);
+
+/* The worker's timer `probe` is due. */
+void health_on_due(struct worker *w);
+/* A sample of the worker's queue. */
+void health_on_sample(struct worker *w, const struct queue_sample *q);
+/* The worker is answering other requests in one long turn of its event loop. */
+void health_on_response(struct worker *w);
+/* EVENT_PROBED with PROBE_HEALTH. */
+void health_on_result(struct worker *w, const struct event *ev);
+
+#endif
