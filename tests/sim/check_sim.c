@@ -4,6 +4,7 @@
  *   check_sim                10,000 lives (SIM_SEEDS=N for another number, SIM_FIRST=N to begin
  *                            elsewhere), after those that once showed a fault
  *   check_sim SEED           one life, every event and action printed: the replay of a failure
+ *   check_sim peak SEED      the same for a traffic peak (peak.c), of which there is one for every 50 lives
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -12,6 +13,7 @@
 
 #include "broodd/core/action.h"
 #include "broodd/core/model/state.h"
+#include "peak.h"
 #include "sim.h"
 
 /* Lives in which an invariant did not hold once, through a fault of the core or of the simulator. In the last one, a
@@ -161,6 +163,22 @@ is_sound(uint64_t seed, struct sim_coverage *cov)
 	return !bad;
 }
 
+static bool
+peaks_hold(uint64_t first, uint64_t count)
+{
+	for (uint64_t seed = first; seed < first + count; seed++) {
+		const char *bad = peak_run(seed, NULL);
+
+		if (bad) {
+			printf("# seed %" PRIu64 ": %s; replay: tests/sim/check_sim peak %" PRIu64
+			       "\n",
+			    seed, bad, seed);
+			return false;
+		}
+	}
+	return true;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -170,7 +188,8 @@ main(int argc, char **argv)
 
 	memset(&cov, 0, sizeof(cov));
 	if (argc > 1) {
-		const char *bad = sim_live(strtoull(argv[1], NULL, 10), &cov, stdout);
+		const char *bad = argc > 2 ? peak_run(strtoull(argv[2], NULL, 10), stdout)
+		                           : sim_live(strtoull(argv[1], NULL, 10), &cov, stdout);
 
 		printf("%s\n", bad ? bad : "all invariants held");
 		return bad != NULL;
@@ -183,6 +202,9 @@ main(int argc, char **argv)
 		sound = is_sound(seed, &cov);
 	printf("# %lu seeds from %lu on\n", seeds, first);
 	tap(sound, "every invariant held in every life");
+	if (sound)
+		tap(peaks_hold(first, PEAK_KINDS + seeds / 50),
+		    "every traffic peak was served fairly");
 	if (sound && !getenv("SIM_NO_COVERAGE"))
 		report_coverage(&cov);
 	printf("1..%u\n", test_number);
