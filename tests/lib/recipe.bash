@@ -82,7 +82,7 @@ recipe_reloads() {
 	read -r -t 60 -u "$client" answer
 	[[ $answer == *" 200 "* ]]
 	exec {client}>&-
-	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
+	app_is .crashes 0
 }
 
 recipe_survives_a_standstill() {

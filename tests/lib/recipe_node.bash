@@ -135,7 +135,7 @@ node_reloads() {
 		wait "$slow"
 		[ "$(cat "$T/code")" = 200 ]
 	fi
-	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
+	app_is .crashes 0
 	ctl why web --json | json_holds '[.slots[].obituaries[]|select(.cause == "reload" and .was_ready)]|
 		length > 0 and all(.code == 0)' > /dev/null
 }

@@ -85,7 +85,7 @@ server_reloads() {
 		return 1
 	}
 	server_was_answered
-	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
+	app_is .crashes 0
 	run ! logged 'aborting it'
 }
 

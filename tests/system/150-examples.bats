@@ -46,8 +46,8 @@ reloaded() {
 
 # No obituary: whoever left did so with 0, and was not signalled.
 nobody_died() {
-	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
-	! logged 'killed by|aborting it|exit code [1-9]'
+	app_is .crashes 0
+	! logged 'killed by|aborting it|: exit [1-9]'
 }
 
 drained() {
@@ -394,7 +394,7 @@ speaks_sigterm() {
 	reloaded_cron
 	stop_master 60
 	[ "$MASTER_EXIT" = 0 ]
-	retry_until 20 log_count_is 'killed by|aborting it|exit code [1-9]' 1
+	retry_until 20 log_count_is 'killed by|aborting it|: exit [1-9]' 1
 }
 
 one_leads() {

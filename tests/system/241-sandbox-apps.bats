@@ -38,7 +38,7 @@ serves_sandboxed() {
 	node_load_off
 	[ "$(worker 0)" != "$before" ]
 	[ "$(app .ready)" = "${WORKERS:-2}" ]
-	[ "$(event_count worker_died)" = 0 ]
+	app_is .crashes 0
 	grep -q '^Max file locks  *[0-9]' "/proc/$(worker 0)/limits"
 	run -1 ctl exec web -- cat "$T/secret"
 }
