@@ -8,7 +8,7 @@ struct str;
 
 /* Appends the lines of words, escaped, each after prefix and wrapped to width columns (0: no limit).
  * If they take more than rows_max rows (0: no limit), lines are replaced with "...": first from the middle
- * of the stack traces, then the oldest, then the newest. The line that names the error and a few rows are
+ * of the stack traces, then the oldest. The line that names the error, the last line and a few rows are
  * kept, however small rows_max is. */
 void lastwords_add(
     struct str *out, const char *words, const char *prefix, unsigned width, unsigned rows_max);

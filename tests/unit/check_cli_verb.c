@@ -289,6 +289,8 @@ START_TEST(last_words_keep_the_error_at_either_end_of_a_stack_trace)
 	    {"old\nolder\nTraceback\n" FRAMES "Error\n",
 	        "|...\n|Traceback\n| 1\n| 2\n|...\n| 7\n| 8\n|Error\n", 8},
 	    {"a\nb\nc\nd\ne\nf\ng\n", "|...\n|c\n|d\n|e\n|f\n|g\n", 1},
+	    {"Error: survived\na\nb\nc\nd\ne\nf\ndisk is full\n",
+	        "|Error: survived\n|a\n|b\n|...\n|f\n|disk is full\n", 6},
 	};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
