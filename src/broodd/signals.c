@@ -51,7 +51,7 @@ static const struct signal_row {
 	const char *help;
 } rows[] = {
     {SIGHUP, SIGNAL_RELOAD, SIGNAL_STOP, "reload", "reload",
-        "reload; in a terminal, stops brood run (with -c, only on a hangup)"},
+        "reload; brood run stops instead if its terminal was closed"},
     {SIGUSR1, SIGNAL_REOPEN, SIGNAL_REOPEN, "reopen", "reopen", "reopen log files"},
     {SIGUSR2, SIGNAL_UPGRADE, SIGNAL_UPGRADE, "upgrade", "upgrade",
         "upgrade the master to the installed version; workers keep running"},
@@ -301,8 +301,8 @@ act(struct loop *l, const struct signal_row *row, enum signal_action action)
 static enum signal_action
 action_of(const struct loop *l, const struct signal_row *row)
 {
-	/* `brood run -c FILE` reloads like any master for as long as its terminal is there. */
-	if (row->number == SIGHUP && !l->options.adhoc && !l->options.dev && !has_hung_up)
+	/* `brood run` reloads like any master for as long as its terminal is there. */
+	if (row->number == SIGHUP && !has_hung_up)
 		return row->action;
 	return l->options.owns_terminal ? row->on_terminal : row->action;
 }

@@ -80,17 +80,38 @@ job_conf() {
 	[ -e finished ]
 }
 
-@test "brood run -c FILE reloads on kill -HUP, and stops when its shell is hung up" {
-	job_conf
-	touch may-finish
-	type_command "brood run -c $CONF"
+has_reloaded() {
+	all_ready && [ "$(json_of '.apps[0].slots[0].worker.generation' status)" = 2 ]
+}
+
+# reloads_on_hup COMMAND: sets master
+reloads_on_hup() {
+	echo 'import time; print("working", flush=True); time.sleep(3600)' > job.py
+	type_command "$1"
 	shows working
 	retry_until 60 all_ready
 	master=$(ctl pid)
 	kill -HUP "$master"
-	retry_until 60 test -e finished
-	retry_until 60 all_ready
+	retry_until 60 has_reloaded
+}
+
+@test "brood run -c FILE reloads on kill -HUP, and stops when its shell is hung up" {
+	job_conf
+	reloads_on_hup "brood run -c $CONF"
 	kill -HUP "$(screen display-message -p '#{pane_pid}')"
+	retry_until 60 ended "$master"
+}
+
+@test "brood run COMMAND reloads on kill -HUP, and stops when its window is closed" {
+	reloads_on_hup 'brood run -i dev -n 1 -l none -- python3 job.py'
+	screen kill-server
+	retry_until 60 ended "$master"
+}
+
+@test "brood run of a Procfile behind a script reloads on kill -HUP, and stops when its window is closed" {
+	echo 'job: python3 job.py' > Procfile
+	reloads_on_hup "sh -c 'brood run -i dev; exit'"
+	screen kill-server
 	retry_until 60 ended "$master"
 }
 
