@@ -80,13 +80,32 @@ asker_free(struct asker *k)
 
 /* --- in the pool --------------------------------------------------------------------------------- */
 
+/* The control socket gives us our user's role, whose answers contain secrets. Masters before 0.5.0 ignore
+ * the request for a lower one. */
+static int
+connect_as_reader(struct asker *k, uint64_t deadline_us)
+{
+	json_t *hello;
+
+	if (instance_pick(k->scope, NULL, &k->instance, &k->failure) < 0)
+		return -1;
+	hello = client_call(
+	    k->instance.client, "hello", json_pack("{s:b}", "reader", 1), deadline_us, &k->failure);
+	if (!hello) {
+		instance_done(&k->instance);
+		return -1;
+	}
+	json_decref(hello);
+	return 0;
+}
+
 static int
 connect_to_master(struct asker *k, uint64_t deadline_us)
 {
 	int fd = k->master_fd;
 
 	if (k->options.master_fd < 0)
-		return instance_pick(k->scope, NULL, &k->instance, &k->failure);
+		return connect_as_reader(k, deadline_us);
 	if (fd < 0)
 		return failure_set(
 		    &k->failure, CLI_NO_MASTER, "the master has closed the connection");

@@ -112,6 +112,10 @@ plan_hello(struct call *call)
 		call_refuse(call, RPC_INVALID_PARAMS, "version: must be a positive integer");
 		return;
 	}
+	if (!call_take_bool(call, "reader", false, &call->plan->becomes_reader))
+		return;
+	if (call->plan->becomes_reader)
+		call->role = CTL_ROLE_READER;
 	o = json_object();
 	json_put_count(o, "protocol", RPC_PROTOCOL_VERSION);
 	json_put_text(o, "version", call->ctx->version);
@@ -637,7 +641,8 @@ plan_source(struct call *call)
 #define ADMIN    CTL_ROLE_ADMIN
 
 static const struct row table[] = {
-    {{"hello", READER, "version?, client?, large_requests?", "exchange protocol versions"}, plan_hello},
+    {{"hello", READER, "version?, client?, large_requests?, reader?", "exchange protocol versions"},
+        plan_hello},
     {{"ping", READER, "", "check that the master responds"}, plan_ping},
     {{"version", READER, "", "show the master's version"}, plan_version},
     {{"help", READER, "", "list all methods"}, plan_help},

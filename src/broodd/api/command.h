@@ -96,6 +96,7 @@ struct ctl_context {
 	bool limits_memory; /* the kernel enforces max_memory_hard */
 	bool limits_cpu; /* the kernel enforces max_cpu */
 	bool keep_orphans; /* apps without the key `orphans` have `keep` */
+	bool is_public; /* the answer is for a reader, so anybody may see it on the status page */
 	bool is_brief; /* the status has only what a list of apps needs */
 	void *arg;
 	const struct worker_report *(*report)(void *arg, worker_id worker);	/* may return NULL */
@@ -180,6 +181,7 @@ struct ctl_plan {
 	struct rollout_wish wish;	/* RELOAD, RESTART */
 	struct conf_edit edit;		/* RELOAD: its lists are owned, and point into edit_params */
 	json_t *edit_params;
+	bool becomes_reader;		/* the connection gives up its higher role */
 	size_t request_max;		/* the connection's new limit in bytes; 0 = unchanged */
 	bool is_new;			/* RELOAD: no app has that name; code and message say so if
 					 * the configuration does not have it either */

@@ -23,6 +23,17 @@ reason_drop_output(char *text)
 	return text;
 }
 
+char *
+reason_make_public(char *text)
+{
+	for (char *at = reason_drop_output(text); (at = strchr(at, '?')); at++) {
+		const char *end = at + strcspn(at, " ");
+
+		memmove(at + 1, end, strlen(end) + 1);
+	}
+	return text;
+}
+
 void
 reason_convert_old(char *text)
 {

@@ -3,7 +3,7 @@
  *
  * The core copies, nests, truncates and saves reasons without reading them, so the boundary is stored in the
  * string itself. A reason has up to two fields: "web.0: ... exit 1:" REASON_OUTPUT "cannot reach postgres://...".
- * The history keeps the first field. Everything else shows both, with a space between them.
+ * The history and the status page get the first field. Everything else shows both, with a space between them.
  */
 #ifndef BROOD_API_REASON_H
 #define BROOD_API_REASON_H
@@ -14,6 +14,8 @@
 char *reason_join(char *text);
 /* Removes the output in place, with the colon before it. Returns text. */
 char *reason_drop_output(char *text);
+/* Removes the output and the query of a health check's URL in place. Returns text. */
+char *reason_make_public(char *text);
 /* Adds the separator to a reason that was saved by brood 0.3.1 or earlier. */
 void reason_convert_old(char *text);
 

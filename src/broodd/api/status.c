@@ -120,12 +120,12 @@ blocked_in(const struct worker *w, const struct worker_report *r)
 #define REASON_MAX (ACTION_TEXT_MAX + 160)
 
 static void
-put_reason(json_t *o, const char *key, const char *reason)
+put_reason(json_t *o, const struct ctl_context *ctx, const char *key, const char *reason)
 {
 	char text[REASON_MAX];
 
 	(void)snprintf(text, sizeof(text), "%s", reason);
-	json_put_text(o, key, reason_join(text));
+	json_put_text(o, key, ctx->is_public ? reason_make_public(text) : reason_join(text));
 }
 
 static const char *
@@ -164,7 +164,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
 	json_put_text(o, "state", worker_state_to_string(w->state));
 	json_put_text(o, "step", leave_step_to_string(w->step));
-	put_reason(o, "reason", reason_of(w, r, reason));
+	put_reason(o, ctx, "reason", reason_of(w, r, reason));
 	if (blocked_in(w, r) != NULL)
 		json_put_text(o, "blocked_in", r->stall.place);
 	if (w->state == WORKER_STALLED && !progress_is_overdue(w, now_us))
@@ -196,16 +196,16 @@ state_of(const struct slot *s)
 
 /* What `status` and `why` tell of a slot alike. */
 static json_t *
-slot_head_json(const struct slot *s, uint64_t now_us)
+slot_head_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
 	uint64_t next_us = slot_next_deadline(s);
 	json_t *o = json_object();
 
 	json_put_count(o, "slot", s->index);
 	json_put_text(o, "state", state_of(s));
-	put_reason(o, "reason", s->reason);
+	put_reason(o, ctx, "reason", s->reason);
 	if (slot_get_failure(s))
-		put_reason(o, "failure", slot_get_failure(s));
+		put_reason(o, ctx, "failure", slot_get_failure(s));
 	json_put_count(o, "since_ms", age_ms(now_us, s->since_us));
 	json_put_count(o, "restarts", s->restarts);
 	json_put_count(o, "stalls", s->stalls);
@@ -295,7 +295,7 @@ put_slot_details(json_t *o, const struct ctl_context *ctx, const struct slot *s)
 static json_t *
 slot_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
-	json_t *o = slot_head_json(s, now_us);
+	json_t *o = slot_head_json(ctx, s, now_us);
 
 	if (!ctx->is_brief)
 		put_slot_details(o, ctx, s);
@@ -317,7 +317,7 @@ spares_json(const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
 
 		if (s->generation == NULL && s->leaving == NULL)
 			continue;
-		o = slot_head_json(s, now_us);
+		o = slot_head_json(ctx, s, now_us);
 		json_put(o, "worker", worker_json(ctx, s->current, now_us));
 		put_leaving(o, ctx, s, now_us);
 		(void)json_array_append_new(list, o);
@@ -788,8 +788,14 @@ last_exits_json(const struct ctl_context *ctx, const struct app *a, bool all)
 		if (n > LAST_DEATHS_MAX)
 			n = LAST_DEATHS_MAX;
 	}
-	for (size_t i = 0; i < n; i++)
-		(void)json_array_append_new(list, obituary_to_json(last[i]));
+	for (size_t i = 0; i < n; i++) {
+		json_t *record = obituary_to_json(last[i]);
+
+		/* An exit record's reason has been joined with the output of a failed check. */
+		if (ctx->is_public)
+			json_put(record, "reason", json_copy(json_object_get(record, "text")));
+		(void)json_array_append_new(list, record);
+	}
 	return list;
 }
 
@@ -814,7 +820,7 @@ ctl_describe_json(const struct ctl_context *ctx, const char *app)
 
 /* Oldest first, as a story is told. */
 static json_t *
-history_json(const struct slot *s, uint64_t now_us)
+history_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
 	unsigned n = s->history_at < HISTORY_LEN ? s->history_at : HISTORY_LEN;
 	json_t *list = json_array();
@@ -832,7 +838,7 @@ history_json(const struct slot *s, uint64_t now_us)
 		json_put_text(o, "to",
 		    h->of_worker ? worker_state_to_string(h->to) : slot_state_to_string(h->to));
 		json_put_text(o, "cause", cause_to_string(h->cause));
-		put_reason(o, "reason", h->reason);
+		put_reason(o, ctx, "reason", h->reason);
 		(void)json_array_append_new(list, o);
 	}
 	return list;
@@ -865,12 +871,12 @@ exit_why_json(const struct obituary *dead)
 static json_t *
 slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
-	json_t *o = slot_head_json(s, now_us), *list = json_array();
+	json_t *o = slot_head_json(ctx, s, now_us), *list = json_array();
 	const struct obituary *dead;
 
 	json_put(o, "worker", worker_json(ctx, s->current, now_us));
 	json_put(o, "last_stall", last_stall_json(&report_of(ctx, s->current)->stall, now_us));
-	json_put(o, "history", history_json(s, now_us));
+	json_put(o, "history", history_json(ctx, s, now_us));
 	for (unsigned i = 0;
 	     (dead = journal_obituary(ctx->journal, s->app->name, s->index, i)) != NULL; i++)
 		(void)json_array_append_new(list, exit_why_json(dead));

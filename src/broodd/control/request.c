@@ -43,26 +43,37 @@ must_mask(const struct client *c)
 	return c->role < CTL_ROLE_ADMIN && secret_names()->len > 0;
 }
 
-/* Hides expanded variables in the members of a result that can quote the configuration. */
-static void
-mask_result(json_t *v)
+/* Returns true if expanded variables must be hidden in the member of that name. A reader's answers are
+ * public, so only what identifies something or is parsed as a time stays as it is. */
+static bool
+is_masked(const char *name, enum ctl_role role)
 {
-	static const char *const quoting[] = {
-	    "file", "hint", "message", "note", "program", "reason", "release", "target", "text", NULL};
+	static const char *const quoting[] = {"failure", "file", "hint", "log", "message", "note",
+	    "other_release", "program", "reason", "rejected_release", "release", "target", "text",
+	    NULL};
+	static const char *const verbatim[] = {"address", "app", "labels", "last_success", "name",
+	    "next_restart", "next_run", "started", "time", "waits_for", NULL};
+
+	return role == CTL_ROLE_READER ? !word_is(name, verbatim) : word_is(name, quoting);
+}
+
+static void
+mask_result(json_t *v, enum ctl_role role)
+{
 	const char *name;
 	json_t *member;
 	size_t i;
 
 	json_array_foreach(v, i, member)
 	{
-		mask_result(member);
+		mask_result(member, role);
 	}
 	json_object_foreach(v, name, member)
 	{
 		struct str masked = {0};
 
-		mask_result(member);
-		if (!json_is_string(member) || !word_is(name, quoting))
+		mask_result(member, role);
+		if (!json_is_string(member) || !is_masked(name, role))
 			continue;
 		secret_mask(json_string_value(member), &masked);
 		if (json_string_set(member, str_text(&masked)) < 0)
@@ -75,7 +86,7 @@ void
 request_answer(struct client *c, const json_t *id, json_t *result)
 {
 	if (must_mask(c))
-		mask_result(result);
+		mask_result(result, c->role);
 	if (id)
 		rpc_add_result(&c->out, id, result);
 	else
@@ -97,7 +108,7 @@ send_error(struct client *c, const json_t *id, int code, const char *message, js
 	if (must_mask(c)) {
 		secret_mask(message, &masked);
 		message = str_text(&masked);
-		mask_result(data);
+		mask_result(data, c->role);
 	}
 	if (id)
 		rpc_add_error(&c->out, id, code, message, data);
@@ -927,13 +938,17 @@ request_handle(struct client *c, const json_t *request)
 	struct control *ctl = c->control;
 	bool is_recorded = c->role >= CTL_ROLE_OPERATOR && ctl->host->begin_request &&
 	                   ctl->host->begin_request(ctl->loop, request, c->fd);
+	struct ctl_context ctx = ctl->loop->ctl;
 	struct ctl_plan plan;
 
 	err_clear(&ctl->refusal);
-	ctl_dispatch(&c->control->loop->ctl, c->role, request, &plan);
+	ctx.is_public = c->role == CTL_ROLE_READER;
+	ctl_dispatch(&ctx, c->role, request, &plan);
 	/* An invalid request is answered even if it has no id. */
 	if (!id && plan.outcome == CTL_REFUSE && plan.code == RPC_INVALID_REQUEST)
 		id = json_null();
+	if (plan.becomes_reader)
+		c->role = CTL_ROLE_READER;
 	if (plan.request_max > 0)
 		c->reader.max = plan.request_max;
 	if (plan.file && plan.outcome != CTL_REFUSE)
