@@ -7,6 +7,7 @@
  */
 #include "brood/cli.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -285,6 +286,19 @@ parse_long(struct cli *cli, char **argv, int left)
 	return set_flag(cli, (enum flag_id)id, argv[1]) < 0 ? -1 : 2;
 }
 
+/* Go programs spell long options with one dash, so in `brood start ./svc -addr :9001`, "-a ddr" is probably
+ * not what was meant. letter points into word. */
+static void
+mention_attached_value(const struct cli *cli, const char *word, const char *letter)
+{
+	if (cli->args_len > 0 && verb_takes(cli->verb, FLAG_WORKERS) &&
+	    isalpha((unsigned char)letter[1]))
+		cli_hint(cli,
+		    "%s is read as brood's option `-%c %s`; to pass it to a program, put `--` before "
+		    "the program",
+		    word, *letter, letter + 1);
+}
+
 /* -f, -fn10, -n 10. */
 static int
 parse_short(struct cli *cli, char **argv, int left)
@@ -303,6 +317,7 @@ parse_short(struct cli *cli, char **argv, int left)
 				return -1;
 			continue;
 		}
+		mention_attached_value(cli, argv[0], p);
 		if (p[1])
 			return set_flag(cli, (enum flag_id)id, p + 1) < 0 ? -1 : 1;
 		if (left < 2)

@@ -546,7 +546,7 @@ is_ready() {
 	run -0 brood start -i shop -a web -l none -- sleep 1000
 	run -1 --separate-stderr brood start shop
 	[ -z "$output" ]
-	[[ $stderr == *"shop is already running"*"brood status -i shop"*"brood restart -i shop"*"brood reload -i shop"* ]]
+	[[ $stderr == *"shop is already running"*"brood status -i shop"*"brood deploy -i shop"* ]]
 	[[ $stderr != *"start a program"* ]]
 	# Further masters change nothing, and an app of this name is meant before the instance.
 	run -0 brood start -i other -a main -l none -- sleep 1000

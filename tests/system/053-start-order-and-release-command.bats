@@ -156,7 +156,7 @@ web_has_failed() {
 	before=$(json_of ".apps[0].slots[0].worker.pid" status)
 	touch broken
 	run -1 ctl reload
-	[[ $output == *"web | no such table"*"brood: web: release = sh: exit 1"* ]]
+	[[ $output == *"web | no such table"*"brood: web: release command: exit 1"* ]]
 	[ "$(json_of ".apps[0].slots[0].worker.pid" status)" = "$before" ]
 	run -1 ctl restart web
 	[ "$(json_of ".apps[0].slots[0].worker.pid" status)" = "$before" ]
@@ -207,7 +207,7 @@ has_workers() {
 		workers = 1
 	END
 	launch_master
-	log_has "release = sh: stopped after 1s"
+	log_has "release command: stopped after 1s"
 	stop_master
 }
 

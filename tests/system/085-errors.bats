@@ -188,10 +188,11 @@ END
 @test "a second start of the same instance" {
 	running
 	said="brood is already running \(pid $MASTER\); see .brood -i brood status.,.* a different name"
-	for command in broodd "brood run" "brood start"; do
+	for command in broodd "brood run"; do
 		refused 73 "$said" $command -c "$CONF"
 		one_line
 	done
+	refused 73 "$said.*brood deploy" brood start -c "$CONF"
 	refused 73 "$said" brood run -i brood -l "127.0.0.1:$PORT" -- badworker
 	refused 1 "an instance named brood is already running \(pid $MASTER\)" \
 		brood start -i brood -l "127.0.0.1:$PORT" -- badworker

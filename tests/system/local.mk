@@ -125,6 +125,8 @@ long_plain_system_tests = \
 	tests/system/052-schedule.bats \
 	tests/system/170-bind.bats \
 	tests/system/085-errors.bats \
+	tests/system/086-hints.bats \
+	tests/system/002-teardown.bats \
 	tests/system/190-recipes-python.bats \
 	tests/system/219-own-address.bats \
 	tests/system/164-node-spares.bats \

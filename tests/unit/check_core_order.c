@@ -430,7 +430,7 @@ START_TEST(failed_first_release_fails_the_start_and_can_be_tried_again)
 	a = core_find_app(core, "web");
 	command_ends("web", false);
 	ck_assert_int_eq(a->slots[0]->state, SLOT_FAILED);
-	ck_assert_str_eq(a->slots[0]->reason, "web: release = migrate: exit 1: no such table");
+	ck_assert_str_eq(a->slots[0]->reason, "web: release command: exit 1: no such table");
 	operate(EVENT_START, "web", 9);
 	ck_assert_ptr_nonnull(find(ACTION_RUN_COMMAND));
 	command_ends("web", true);

@@ -272,6 +272,17 @@ print_exits(const struct cli *cli, const char *label, const json_t *list, size_t
 	}
 }
 
+/* The key `mode` only sets defaults. An app in PM2's fork mode sets those of "single" by itself. */
+static const char *
+effective_mode(const json_t *config)
+{
+	const char *mode = text_of(config, "mode");
+	bool is_single = strcmp(text_of(config, "workers"), "1") == 0 &&
+	                 strcmp(text_of(config, "handover"), "after") == 0;
+
+	return is_single && strcmp(mode, "cluster") == 0 ? "single" : mode;
+}
+
 static void
 print_description(const struct cli *cli, struct target *t, const json_t *app)
 {
@@ -286,7 +297,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	print_pair(cli, "command", text_of(config, "command"));
 	print_pair(cli, "directory", text_of(config, "directory"));
 	print_pair(cli, "release", text_of(app, "release"));
-	print_pair(cli, "mode", text_of(config, "mode"));
+	print_pair(cli, "mode", effective_mode(config));
 	print_log_file(cli, t, app);
 	if (instance_get_status(&t->instance, 0, &ignored) == 0 &&
 	    !json_is_true(json_object_get(t->instance.status, "adhoc")))

@@ -72,6 +72,7 @@ refuse_without_file(const struct cli *cli)
 	cli_hint(cli,
 	    "`brood %s FILE` names a file; `brood %s -i NAME` uses a running instance's file",
 	    cli->verb->name, cli->verb->name);
+	start_hint_at_ecosystem(cli);
 	return CLI_CONFIG;
 }
 
@@ -96,6 +97,7 @@ start_master(const struct cli *cli, const struct target *t, bool is_system_file)
 
 	if (!conf) {
 		code = cli_fail(cli, CLI_CONFIG, "%s", str_text(&errors));
+		start_hint_at_count(cli);
 	} else if (is_system_file && is_sample(conf)) {
 		code = refuse_without_file(cli);
 	} else {
@@ -153,10 +155,28 @@ refuse_changes(const struct cli *cli)
 	    "-e, --set and --update-env need an app that has no file; edit the file instead");
 }
 
+static void
+print_status_page(const char *file)
+{
+	static const char *const wildcards[] = {"*", "0.0.0.0", "::", NULL};
+	struct conf *conf = conffile_load(file, NULL);
+	const struct conf_listen *at = conf ? conf->http.listen : NULL;
+
+	if (at && word_is(at->host, wildcards))
+		printf("status page: http://localhost:%u/ (on all interfaces)\n", at->port);
+	else if (at)
+		printf("status page: http://%s/\n", at->key + strlen("tcp:"));
+	conf_unref(conf);
+}
+
 static int
 deploy_file(const struct cli *cli, struct target *t)
 {
-	return cli_changes_app(cli) ? refuse_changes(cli) : use_file(cli, t, deploy_instance);
+	int code = cli_changes_app(cli) ? refuse_changes(cli) : use_file(cli, t, deploy_instance);
+
+	if (code == CLI_OK && t->file && !cli->json && !cli->dry_run && !cli->no_wait)
+		print_status_page(t->file);
+	return code;
 }
 
 /* Adds the app to the plan, after the apps that it depends on. conf may be NULL. */
@@ -221,6 +241,7 @@ deploy_from_file(const struct cli *cli, struct target *t)
 		cli_fail(
 		    cli, CLI_FAILED, "there is no app or file \"%s\": see `brood ls`", t->name);
 		cli_hint(cli, "to deploy a program: brood deploy -- COMMAND");
+		start_hint_at_count(cli);
 		return CLI_FAILED;
 	}
 	r = project_find_master(cli, t, &f);
@@ -297,9 +318,12 @@ cmd_deploy(const struct cli *cli, struct target *t)
 		                          "--dry-run takes a file or apps, not a command")
 		                    : start_command(cli, t, true);
 	if ((t->words.len > 0 && (cli->dashes || cli->config)) || cli->watch ||
-	    cli_describes_program(cli))
-		return cli_fail(
+	    cli_describes_program(cli)) {
+		cli_fail(
 		    cli, CLI_USAGE, "deploy takes a file, apps, or options followed by -- COMMAND");
+		start_hint_at_count(cli);
+		return CLI_USAGE;
+	}
 	if (t->name || (t->instance_name && !cli->config))
 		return deploy_named(cli, t);
 	return deploy_file(cli, t);

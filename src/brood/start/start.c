@@ -138,6 +138,36 @@ check_script(const struct program *p, const struct cli *cli)
 	return CLI_FAILED;
 }
 
+void
+start_hint_at_ecosystem(const struct cli *cli)
+{
+	static const char *const files[] = {"ecosystem.config.js", "ecosystem.config.cjs",
+	    "ecosystem.config.mjs", "ecosystem.config.json", "ecosystem.json", NULL};
+
+	for (const char *const *file = files; *file; file++) {
+		if (access(*file, F_OK) == 0) {
+			cli_hint(cli, "%s is read only if you name it: brood %s %s", *file,
+			    cli->verb->run == cmd_apply ? "deploy" : cli->verb->name, *file);
+			return;
+		}
+	}
+}
+
+/* To PM2, "max" and 0 mean one worker per CPU. */
+static const char *
+workers_of_count(const char *count)
+{
+	return strcmp(count, "max") == 0 || strcmp(count, "0") == 0 ? "auto" : count;
+}
+
+void
+start_hint_at_count(const struct cli *cli)
+{
+	if (program_is_count(cli->instance_name) && !cli->workers)
+		cli_hint(cli, "-i %s names the instance; to set the number of workers, use -n %s",
+		    cli->instance_name, workers_of_count(cli->instance_name));
+}
+
 /* Fills p from the command line. An exit code. */
 static int
 prepare(struct program *p, const struct cli *cli, const struct target *t, const char *made_by)
@@ -155,7 +185,9 @@ prepare(struct program *p, const struct cli *cli, const struct target *t, const 
 		p->argv_hello[0] = launch_find_hello();
 		if (!p->argv_hello[0])
 			return cli_fail(cli, CLI_SYSTEM, "out of memory");
+		start_hint_at_ecosystem(cli);
 	}
+	start_hint_at_count(cli);
 	p->recipe = (struct recipe){
 	    .made_by = made_by,
 	    .instance = p->instance,
@@ -526,17 +558,44 @@ is_locked(int fd)
 	return false;
 }
 
+/* `brood stop` leaves the master running. Returns false unless that instance's only app is stopped. */
+static bool
+explain_stopped(const struct cli *cli, const char *instance)
+{
+	struct target t = target_of_instance(instance);
+	struct failure ignored = {0};
+	const json_t *app = NULL;
+	bool is_stopped;
+
+	if (instance_pick(target_scope(cli, &t), NULL, &t.instance, &ignored) == 0 &&
+	    instance_get_status(&t.instance, 0, &ignored) == 0)
+		app = target_only_app(t.instance.status);
+	is_stopped = strcmp(text_of(app, "state"), "resting") == 0;
+	if (is_stopped) {
+		cli_fail(cli, CLI_FAILED, "%s already exists, and is stopped", text_of(app, "name"));
+		cli_hint(cli,
+		    "`brood start %s` starts it with its saved settings; to replace those, use "
+		    "`brood deploy [OPTION...] -- COMMAND`",
+		    text_of(app, "name"));
+	}
+	failure_done(&ignored);
+	target_done(&t);
+	return is_stopped;
+}
+
 static int
 explain_running(const struct cli *cli, const char *name, int fd)
 {
 	int pid = rundir_lock_signer(fd);
 
+	if (explain_stopped(cli, name))
+		return CLI_FAILED;
 	if (pid > 0)
 		cli_fail(cli, CLI_FAILED, "an instance named %s is already running (pid %d)", name, pid);
 	else
 		cli_fail(cli, CLI_FAILED, "an instance named %s is already running", name);
 	cli_hint(cli,
-	    "see it with `brood status -i %s`, load new code with `brood restart -i %s`, "
+	    "see it with `brood status -i %s`, load new code with `brood deploy -i %s`, "
 	    "or stop it with `brood shutdown -i %s`; to run a second one beside it: brood "
 	    "%s %s NAME ...",
 	    name, name, name, cli->verb->name,
@@ -722,9 +781,8 @@ explain_instance(const struct cli *cli, const char *name)
 {
 	cli_fail(cli, CLI_FAILED, "%s is already running", name);
 	cli_hint(cli,
-	    "`brood status -i %s` shows its apps, `brood restart -i %s` stops and starts them, "
-	    "`brood reload -i %s` replaces their workers without downtime",
-	    name, name, name);
+	    "`brood status -i %s` shows its apps, and `brood deploy -i %s` loads new code",
+	    name, name);
 	cli_hint(cli, "`brood start -i %s APP` starts one that was stopped", name);
 	return CLI_FAILED;
 }
@@ -755,7 +813,7 @@ explain_count(const struct cli *cli, const struct target *t)
 	str_add(&command, filekind_interpreter(file));
 	quote_add_word(&command, file);
 	cli_fail(cli, CLI_USAGE, "-i names an instance; the number of workers is -n");
-	if (strcmp(name, "max") == 0 || strcmp(name, "0") == 0)
+	if (strcmp(workers_of_count(name), "auto") == 0)
 		cli_hint(
 		    cli, "a worker for each CPU: brood start -n auto -- %s", str_text(&command));
 	else
@@ -783,6 +841,7 @@ refuse_more_than_app(const struct cli *cli, const struct target *t)
 	str_free(&command);
 	if (!cli->config && !cli_has_program_flags(cli) && !cli->dashes)
 		hint_at_command(cli, t);
+	start_hint_at_count(cli);
 	return CLI_USAGE;
 }
 
@@ -801,8 +860,10 @@ wake_unknown(const struct cli *cli, struct target *t)
 	} else {
 		code = cli_fail_done(cli, &f);
 	}
-	if (code != CLI_OK && !t->is_renamed)
+	if (code != CLI_OK && !t->is_renamed) {
 		hint_at_file(cli, t->words.items[0]);
+		start_hint_at_count(cli);
+	}
 	return code;
 }
 
@@ -864,5 +925,10 @@ cmd_start(const struct cli *cli, struct target *t)
 	if (t->words.len > 0 || cli_has_program_flags(cli))
 		return refuse_mixture(cli, t);
 	code = wake_project(cli, t);
-	return code >= 0 ? code : savedverb_start_file(cli, t, &(struct start){0});
+	if (code >= 0)
+		return code;
+	code = savedverb_start_file(cli, t, &(struct start){0});
+	if (code != CLI_OK && t->instance.client)
+		cli_hint(cli, "to load new code or settings, use `brood deploy` instead");
+	return code;
 }

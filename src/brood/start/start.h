@@ -40,4 +40,9 @@ int start_find_context(const struct cli *cli, const char *file, const char *app,
  * would take it for that of a later `brood run`. */
 void start_forget_text(const char *run_dir, const char *name);
 
+/* For a command line that names no file: prints a hint if the current directory has a PM2 ecosystem file. */
+void start_hint_at_ecosystem(const struct cli *cli);
+/* Prints a hint if -i looks like PM2's number of workers. */
+void start_hint_at_count(const struct cli *cli);
+
 #endif

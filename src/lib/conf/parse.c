@@ -60,6 +60,12 @@ is_time_zone(const char *key)
 	       strcmp(key, "tz") == 0 || strcmp(key, "CRON_TZ") == 0;
 }
 
+static bool
+is_environment(const char *key)
+{
+	return strcasecmp(key, "env") == 0 || strcasecmp(key, "environment") == 0;
+}
+
 /* Returns how much of an unknown key to quote. In "TOKEN: c2VjcmV0==", the rest is a value. */
 static int
 quotable_len(const char *key)
@@ -78,6 +84,11 @@ complain_of_key(struct load *l, const struct raw_section *s, const struct raw_en
 		    "unknown key %s in [%s]; put the time zone at the end of the schedule: "
 		    "schedule = 0 3 * * * Europe/Berlin",
 		    e->key, s->text);
+	else if (s->kind == SECTION_APP && is_environment(e->key))
+		load_error(l, &e->at,
+		    "unknown key %s in [%s]; put variables in the section [env:%s], one "
+		    "NAME = VALUE per line",
+		    e->key, s->text, s->text + strlen("app:"));
 	else if (schema_find(other, e->key) < schema_len)
 		load_error(l, &e->at, "%s is not allowed in [%s]; move it to %s", e->key, s->text,
 		    other == SECTION_APP ? "[app:NAME]" : "[master]");

@@ -26,8 +26,7 @@ releasecommand_begin(struct app *a, struct generation *g)
 		a->release.attempts = 0;
 		a->release.trying_us = a->core->now_us;
 	}
-	note_app(a, NOTE_RELEASE_STARTED, false, "running %s before starting workers",
-	    g->conf->release[0]);
+	note_app(a, NOTE_RELEASE_STARTED, false, "running the release command");
 }
 
 void
@@ -49,7 +48,7 @@ on_failure(struct app *a, struct generation *g, const char *what)
 	char delay[32];
 
 	/* An operator who started several apps gets this text, too, so it names the app. */
-	text_format(r->failure, "%s: release = %s: %.*s%s", a->name, g->conf->release[0],
+	text_format(r->failure, "%s: release command: %.*s%s", a->name,
 	    *advice ? ACTION_TEXT_MAX / 3 : ACTION_TEXT_MAX, what, advice);
 	switch (migration_judge(a, g, ++r->attempts, r->trying_us, what)) {
 	case MIGRATION_EXCUSED:
@@ -59,13 +58,13 @@ on_failure(struct app *a, struct generation *g, const char *what)
 		delay_us = backoff_delay_us(g->conf, r->attempts - 1, core_random(c));
 		timer_arm(&c->timers, &r->timer, c->now_us + delay_us);
 		units_format_age_ms(delay_us / 1000, delay, sizeof(delay));
-		note_app(a, NOTE_RELEASE_FAILED, true, "release = %s: %s; next attempt in %s",
-		    g->conf->release[0], what, delay);
+		note_app(a, NOTE_RELEASE_FAILED, true, "release command: %s; next attempt in %s",
+		    what, delay);
 		break;
 	case MIGRATION_FAILS:
 		r->failed = g->number;
 		note_app(a, NOTE_RELEASE_FAILED, true,
-		    "release = %s: %s; the new version was not started", g->conf->release[0], what);
+		    "release command: %s; the new version was not started", what);
 		break;
 	}
 }
@@ -82,11 +81,10 @@ releasecommand_on_ended(struct app *a, bool ok, const char *what)
 	g->released = ok;
 	migration_note_run(a, g, ok);
 	if (!ok && a->release.given_up) {
-		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
-		    g->conf->release[0], age);
-	} else if (ok) {
 		note_app(
-		    a, NOTE_RELEASE_DONE, false, "%s finished after %s", g->conf->release[0], age);
+		    a, NOTE_RELEASE_FAILED, true, "the release command was stopped after %s", age);
+	} else if (ok) {
+		note_app(a, NOTE_RELEASE_DONE, false, "the release command finished after %s", age);
 	} else {
 		on_failure(a, g, what);
 	}
