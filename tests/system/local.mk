@@ -147,6 +147,7 @@ long_plain_system_tests = \
 	tests/system/151-exercise.bats \
 	tests/system/230-hosts.bats \
 	tests/system/330-alert-recipes.bats \
+	tests/system/324-direct-node.bats \
 	tests/system/231-hosts-migration.bats \
 	tests/system/192-recipe-php.bats \
 	tests/system/111-recipe-asyncio.bats \
