@@ -320,9 +320,9 @@ judge_order(struct sim *s, const struct action *a, int app)
 	for (const struct app *b = s->core->apps; me && b && (starts || stops); b = b->next) {
 		const struct app *first = starts ? b : me, *second = starts ? me : b;
 		char **names = second->generation ? second->generation->conf->after : NULL;
-		bool outranks =
-		    stops && b->generation && b->generation->conf->shutdown_wait &&
-		    b->generation->conf->shutdown_priority > me->generation->conf->shutdown_priority;
+		bool outranks = stops && b->generation && b->generation->conf->shutdown_wait &&
+		                b->generation->conf->shutdown_priority >
+		                    me->generation->conf->shutdown_priority;
 
 		while (names && *names && strcmp(*names, first->name) != 0)
 			names++;

@@ -343,7 +343,7 @@ struct sim {
 	enum temper faults[APPS_MAX]; /* of the current outage (comeback.c) */
 	bool has_migration, has_release[APPS_MAX]; /* in a run with outages */
 	bool has_default_limit; /* restart_limit is not set */
-	bool has_supervisord_keys; /* shutdown_priority, shutdown_wait and clean_exit_after are set */
+	bool has_supervisord_keys; /* such as shutdown_priority and clean_exit_after */
 	bool rare; /* a life in which rare things happen, too: its other draws are its own */
 	uint64_t famine_to; /* there is no memory at all until then */
 	unsigned room; /* processes that the system has room for; 0 = for all */

@@ -204,7 +204,8 @@ remembered(const struct fileapp *app, const char *member)
 static const char *
 get_kept_env(const struct fileapps *fa, const struct fileapp *app)
 {
-	return !fa->file.cli->environment && *remembered(app, "env") ? remembered(app, "env") : NULL;
+	return !fa->file.cli->environment && *remembered(app, "env") ? remembered(app, "env")
+	                                                             : NULL;
 }
 
 static bool

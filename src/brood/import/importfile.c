@@ -248,7 +248,8 @@ importfile_read(struct importfile *j)
 		return code;
 	if (code == CLI_OK && j->format != FORMAT_SYSTEMD)
 		code = read_text(j, &j->text);
-	return code == CLI_OK && j->format == FORMAT_PM2 ? evaluate_pm2(j, j->cli->environment) : code;
+	return code == CLI_OK && j->format == FORMAT_PM2 ? evaluate_pm2(j, j->cli->environment)
+	                                                 : code;
 }
 
 int

@@ -21,13 +21,13 @@ struct core;
 
 #define CORE_ALIVE_READY_MS \
 	1000 /* a silent program counts as ready when it was idle for this long */
-#define CORE_LOADING_MAX_MS 30000 /* after this, a program that always computes is a job */
-#define CORE_JOB_LOADING_MS 15000 /* the same for a known job, which may be busy at every reload */
-#define CORE_SHOW_MS        8000 /* idle time after which a program without a port is a job */
-#define CORE_PATIENCE_MS    8000 /* a command waits this long for workers that fail to start */
+#define CORE_LOADING_MAX_MS    30000 /* after this, a program that always computes is a job */
+#define CORE_JOB_LOADING_MS    15000 /* the same for a known job, which may be busy at every reload */
+#define CORE_SHOW_MS           8000 /* idle time after which a program without a port is a job */
+#define CORE_PATIENCE_MS       8000 /* a command waits this long for workers that fail to start */
 #define CORE_SHUTDOWN_ORDER_MS 5000 /* total wait for apps without shutdown_wait */
-#define CORE_TAKE_MS        1000 /* time for a ready worker to accept on the offered socket */
-#define CORE_TEST_AFTER_MS  20 /* a program that has said nothing by then is tested */
+#define CORE_TAKE_MS           1000 /* time for a ready worker to accept on the offered socket */
+#define CORE_TEST_AFTER_MS     20 /* a program that has said nothing by then is tested */
 #define CORE_LAST_REQUESTS_MS \
 	3000 /* for requests at the end of a server that handles its stop signal */
 #define CORE_QUICK_STOP_MS      5000 /* SHUTDOWN_QUICK: stop signal to KILL */
@@ -51,16 +51,16 @@ struct core;
 #define CORE_LATE_MS            2000 /* a deadline missed by this much: we were stopped (M4) */
 #define CORE_FORGIVEN_MS \
 	60000 /* an idle master may have stood still for so much longer than it knows */
-#define CORE_HOLD_OFF_MS           500 /* nobody starts for so long: clients shall try again */
-#define CORE_BLOCKED_LEASE_MS      5000 /* a blocked worker repeats its report every second */
-#define CORE_STALL_LONG_MS         1000 /* the log tells of a stall that lasts so long */
-#define CORE_MEASURE_MS            10000 /* between two measurements of memory */
-#define CORE_FIRST_MEASURE_MS      1000 /* from a worker's readiness */
-#define CORE_NEAR_LIMIT_PART       20 /* a worker within 1/20 of a limit is near it */
-#define CORE_OOM_WAIT_MS           3000 /* a process that the kernel has killed ends within this time */
-#define CORE_COUNT_MS              10000 /* by then a program that counts its requests has spoken */
-#define CORE_NO_DEADLINE           UINT64_MAX
-#define CORE_NO_ALARM              INT64_MAX
+#define CORE_HOLD_OFF_MS      500 /* nobody starts for so long: clients shall try again */
+#define CORE_BLOCKED_LEASE_MS 5000 /* a blocked worker repeats its report every second */
+#define CORE_STALL_LONG_MS    1000 /* the log tells of a stall that lasts so long */
+#define CORE_MEASURE_MS       10000 /* between two measurements of memory */
+#define CORE_FIRST_MEASURE_MS 1000 /* from a worker's readiness */
+#define CORE_NEAR_LIMIT_PART  20 /* a worker within 1/20 of a limit is near it */
+#define CORE_OOM_WAIT_MS      3000 /* a process that the kernel has killed ends within this time */
+#define CORE_COUNT_MS         10000 /* by then a program that counts its requests has spoken */
+#define CORE_NO_DEADLINE      UINT64_MAX
+#define CORE_NO_ALARM         INT64_MAX
 
 /* seed: for jitter; any number. NULL without memory. */
 struct core *core_new(uint64_t seed);

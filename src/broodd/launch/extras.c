@@ -72,7 +72,8 @@ wants_node_script(const struct launch *la)
 bool
 launch_preloads_node(const struct launch *la)
 {
-	return (la->plan.delivery == DELIVERY_NODE_CLUSTER || la->wraps_node || la->is_node_primary) &&
+	return (la->plan.delivery == DELIVERY_NODE_CLUSTER || la->wraps_node ||
+	           la->is_node_primary) &&
 	       wants_node_script(la);
 }
 

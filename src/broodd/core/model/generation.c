@@ -89,8 +89,8 @@ generation_runs_alone(const struct generation *g)
 	/* Such a primary binds its port itself, so the workers of a cluster have to be gone first. */
 	bool is_sole_owner = g->conf->node_primary && !g->plan.picks_addresses && g->workers == 1;
 
-	return (g->conf->one_worker || is_sole_owner) &&
-	       g->conf->handover == HANDOVER_AFTER && !schedule_is_set(g);
+	return (g->conf->one_worker || is_sole_owner) && g->conf->handover == HANDOVER_AFTER &&
+	       !schedule_is_set(g);
 }
 
 bool
