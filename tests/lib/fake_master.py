@@ -18,6 +18,7 @@ MODE  normal          answers as a healthy master of one app, "web", with two sl
       split           sends each answer byte by byte
       two             has two apps, "web" and "v1.2"
       adhoc           made by brood start -- COMMAND
+      oom             has events about children that the OOM killer took
       evil            has control characters in all it says
 It ends when it is told to shut down, or by a signal.
 """
@@ -211,7 +212,8 @@ class Client:
             "generation": 7, "stream": "out", "line": evil("line %d" % n), "partial": False})
 
     def events(self, request, params):
-        return self.history("event", params, lambda n: event(n, "event %d" % n))
+        name = "process_killed" if MODE == "oom" else "worker_ready"
+        return self.history("event", params, lambda n: event(n, "event %d" % n, name=name))
 
     def history(self, method, params, record):
         count = min(params.get("lines", 100), 5)

@@ -468,3 +468,9 @@ json() {
 	run brood help nosuch
 	[ "$status" -eq 64 ]
 }
+
+@test "why reports children that the OOM killer took" {
+	fake oom web
+	run -0 brood why web
+	[[ $output == *"web: out of memory: the kernel killed a child process "*"(5 so far)"* ]]
+}
