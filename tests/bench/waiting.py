@@ -1,0 +1,178 @@
+"""Measures how long clients wait for a busy server, under brood and under the server's usual master.
+
+Needs brood and broodd in PATH. A server or master that is not installed is left out. The exit status
+is 1 if a server does not start or a request fails. README describes the method.
+"""
+import argparse
+import asyncio
+import contextlib
+import math
+import os
+import random
+import re
+import shutil
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import NamedTuple
+
+HERE = Path(__file__).resolve().parent
+WORKERS = 4
+TIMEOUT_S = 60
+SETTLE_S = 2  # for the master's startup checks
+BROOD = "brood run -n {workers} -- "
+GUNICORN = "gunicorn -b 127.0.0.1:{port} wsgi"
+PUMA = "puma -e production -t 1:1 -b tcp://127.0.0.1:{port}"
+COMMANDS = {
+    "gunicorn, brood": BROOD + GUNICORN,
+    "gunicorn, own master": GUNICORN + " -w {workers}",
+    "Puma, brood": BROOD + PUMA,
+    "Puma, own master": PUMA + " -w {workers}",
+    "Node.js, brood": BROOD + "node app.cjs",
+    "Node.js, cluster": "node primary.cjs",
+    "Node.js, PM2": "pm2-runtime app.cjs -i {workers}",
+}
+
+
+class Request(NamedTuple):
+    due_s: float  # since the start of the run
+    kind: str
+    work_ms: float
+
+
+class Answer(NamedTuple):
+    pid: int
+    wait_ms: float
+
+
+def plan_requests(kind: str, load: int, mean_ms: float, seconds: float) -> list[Request]:
+    """The lengths are quantiles of an exponential distribution, so even a short run has its load."""
+    capacity = WORKERS if kind == "sleep" else min(WORKERS, len(os.sched_getaffinity(0)))
+    count = math.ceil(load / 100 * capacity * seconds * 1000 / mean_ms)
+    rng = random.Random(load)
+    return sorted(Request(rng.uniform(0, seconds), kind, -mean_ms * math.log((i + 0.5) / count))
+                  for i in range(count))
+
+
+async def fetch(port: int, request: Request) -> Answer | None:
+    """Returns None if the request fails."""
+    began = time.monotonic()
+    with contextlib.suppress(OSError):
+        async with asyncio.timeout(TIMEOUT_S):
+            reader, writer = await asyncio.open_connection("127.0.0.1", port)
+            with contextlib.closing(writer):
+                writer.write(f"GET /{request.kind}/{request.work_ms:.3f} HTTP/1.0\r\n\r\n".encode())
+                if pid := re.search(rb"pid=(\d+)", await reader.read()):
+                    return Answer(int(pid[1]), (time.monotonic() - began) * 1000 - request.work_ms)
+    return None
+
+
+async def replay(port: int, requests: list[Request], delay_s: float) -> list[Answer]:
+    """Sends each request when it is due, whether or not the earlier ones have been answered."""
+    start, tasks = time.monotonic() + delay_s, []
+    for request in requests:
+        await asyncio.sleep(start + request.due_s - time.monotonic())
+        tasks.append(asyncio.create_task(fetch(port, request)))
+    return [answer for answer in await asyncio.gather(*tasks) if answer]
+
+
+def prepare_home(home: Path, port: int) -> dict[str, str]:
+    """Fills a server's directory, and returns its environment."""
+    for source in [*(HERE / "waiting").glob("*.*"), HERE / "node/primary.cjs"]:
+        shutil.copy(source, home)
+    (home / "touch").touch()  # or PM2 reports its installation over the network
+    return {**os.environ, "BENCH_PORT": str(port), "APP": "app", "WORKERS": str(WORKERS),
+            "BROOD_RUN_DIR": f"{home}/run", "BROOD_STATE_DIR": f"{home}/state",
+            "PM2_HOME": str(home), "PM2_DISABLE_VERSION_CHECK": "true"}
+
+
+@contextlib.asynccontextmanager
+async def run_server(name: str) -> AsyncIterator[int]:
+    """Yields the server's port once every worker has answered."""
+    with socket.create_server(("127.0.0.1", 0)) as unused:
+        port = unused.getsockname()[1]
+    with (tempfile.TemporaryDirectory() as home, open(f"{home}/log", "wb") as log,
+          subprocess.Popen(COMMANDS[name].format(port=port, workers=WORKERS).split(), cwd=home,
+                           env=prepare_home(Path(home), port), stdin=subprocess.DEVNULL,
+                           stdout=log, stderr=log, start_new_session=True) as master):
+        try:
+            pids: set[int] = set()
+            deadline = time.monotonic() + TIMEOUT_S
+            while len(pids) < WORKERS:
+                if master.poll() is not None or time.monotonic() > deadline:
+                    sys.exit(f"{name}: only {len(pids)} of {WORKERS} workers answered\n"
+                             + Path(log.name).read_text(encoding="utf-8"))
+                answers = await replay(port, [Request(0, "sleep", 10)] * 4 * WORKERS, 0.2)
+                pids.update(answer.pid for answer in answers)
+            yield port
+        finally:
+            master.terminate()
+
+
+async def measure(name: str, port: int, plans: list[list[Request]], delay_s: float = 0) -> str:
+    """Returns the server's row of the table."""
+    row = f"    {name:24}"
+    await asyncio.sleep(delay_s)
+    for requests in plans:
+        waits = sorted(answer.wait_ms for answer in await replay(port, requests, 0))
+        if len(waits) < len(requests):
+            raise ConnectionError(f"{name}: {len(waits)} of {len(requests)} requests succeeded")
+        row += f"{statistics.fmean(waits):9.1f} /{waits[len(waits) * 99 // 100]:5.0f}"
+    return row
+
+
+async def print_table(ports: dict[str, int], kind: str, seconds: float,
+                      options: argparse.Namespace) -> None:
+    plans = [plan_requests(kind, load, options.work_ms, seconds) for load in options.loads]
+    print(f"\n    {'requests that ' + kind:24}" + "".join(f"{n:10}% load" for n in options.loads))
+    if kind == "compute":
+        for name, port in ports.items():
+            print(await measure(name, port, plans), flush=True)
+    else:
+        # The servers are staggered, or all would need a CPU at the same moments.
+        rows = (measure(name, ports[name], plans, i / len(ports)) for i, name in enumerate(ports))
+        print(*await asyncio.gather(*rows), sep="\n", flush=True)
+
+
+async def compare(options: argparse.Namespace) -> None:
+    async with contextlib.AsyncExitStack() as stack:
+        ports = {}
+        for name, command in COMMANDS.items():
+            if shutil.which(program := command.removeprefix(BROOD).split()[0]):
+                ports[name] = await stack.enter_async_context(run_server(name))
+            else:
+                print(f"{name}: skipped, because {program} is not in PATH")
+        await asyncio.sleep(SETTLE_S)
+        print(f"waiting time in ms, mean / p99; requests take {options.work_ms:g} ms on average")
+        for kind, seconds in ("sleep", options.sleep), ("compute", options.compute):
+            if seconds > 0:
+                await print_table(ports, kind, seconds, options)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("--loads", type=int, nargs="+", default=[30, 50, 70, 85], metavar="PERCENT",
+                        help="shares of a server's capacity")
+    parser.add_argument("--work-ms", type=float, default=40, metavar="MS",
+                        help="the mean length of a request")
+    parser.add_argument("--sleep", type=float, default=30, metavar="SECONDS",
+                        help="per load, for requests that sleep; 0 skips them")
+    parser.add_argument("--compute", type=float, default=15, metavar="SECONDS",
+                        help="per load and server, for requests that compute; 0 skips them")
+    options = parser.parse_args()
+    if min(*options.loads, options.work_ms) <= 0:
+        parser.error("--loads and --work-ms must be positive")
+    try:
+        asyncio.run(compare(options))
+    except OSError as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main()
