@@ -305,8 +305,8 @@ void
 judge_order(struct sim *s, const struct action *a, int app)
 {
 	const struct app *me = core_find_app(s->core, a->app);
-	/* In a hurry, in an outage, or after a failed allocation, the next operation may begin in the same step. */
-	bool is_redone = (s->rare || s->is_scripted || s->short_of_memory) && has_answered(s);
+	/* In a hurry, or after a failed allocation, the next operation may begin in the same step. */
+	bool is_redone = (s->rare || s->short_of_memory) && has_answered(s);
 	bool starts = !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	              strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
 	              a->generation == me->generation->number && !is_redone &&
