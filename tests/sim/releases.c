@@ -10,6 +10,7 @@
 #include "configs.h"
 #include "oldmaster.h"
 #include "step.h"
+#include "timeline.h"
 
 #define BY_REMOVED_APPS    (1U << APPS_MAX)
 #define OLD_SNAPSHOT_EVERY 3 /* replies; snapshots are slow */
@@ -166,8 +167,8 @@ check_jobs_follow(struct sim *s, const struct app *a, uint64_t code)
 static bool
 is_overwritten_by(const struct release_id *previous, const struct release_id *now, bool is_restart)
 {
-	return previous->place == now->place &&
-	       (!is_restart || previous->code == now->code || previous->variables != now->variables);
+	return previous->place == now->place && (!is_restart || previous->code == now->code ||
+	                                            previous->variables != now->variables);
 }
 
 /* Another generation has become the one that served. */
@@ -496,4 +497,35 @@ check_releases(struct sim *s, const struct event *ev)
 	    !is_served_anywhere(s, ev->target.release.code) &&
 	    ((const struct launch *)ev->target.launch)->live)
 		wrong(s, "a worker that exits with 0 follows its link to a rejected release");
+}
+
+/* --- two scripts in one directory ------------------------------------------------------------ */
+
+void
+live_through_overwrite(struct sim *s)
+{
+	static const enum event_kind kinds[] = {
+	    EVENT_CONFIGURE, EVENT_RELOAD, EVENT_RESTART, EVENT_RELOAD};
+
+	s->calm = s->is_quiet = true;
+	s->apps = 1;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds) && !s->ended && !s->wrong; i++) {
+		struct event ev = {.kind = kinds[i], .request = next_request(s)};
+		struct core_target t;
+
+		s->releases.code = i == 0 ? 1 : 2;
+		fill_server(s, &t, 0)->intent = INTENT_DEPLOY;
+		t.intent = INTENT_DEPLOY;
+		if (ev.kind == EVENT_CONFIGURE) {
+			ev.configure.targets = &t;
+			ev.configure.len = 1;
+		} else {
+			ev.app = s->names[0];
+			ev.target = t;
+		}
+		forgive_all(s);
+		disturb(s, 0);
+		step(s, &ev);
+		run_until(s, s->now + 20 * SEC);
+	}
 }

@@ -18,6 +18,8 @@ void recall_releases(
 void expect_rejection(struct sim *s, const struct app *a, uint64_t code);
 /* Tells the core that a command has found an error in some release's configuration. */
 void refuse_configuration(struct sim *s);
+/* Runs one app that gets a second script in the same directory, a restart and a reload. Random runs rarely do. */
+void live_through_overwrite(struct sim *s);
 
 void releases_before_step(struct sim *s, const struct event *ev);
 void releases_note_action(struct sim *s, const struct action *a);

@@ -152,6 +152,16 @@ live_with_late_failure(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_overwrite(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with deploys in place begins");
+	live_through_overwrite(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -161,6 +171,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 
 	if (!what && seed % 20 == 2)
 		return live_with_late_failure(seed, cov, log);
+	if (!what && seed % 20 == 4)
+		return live_with_overwrite(seed, cov, log);
 	if (what || seed % 10 != 1)
 		return what;
 	what = live_with_outages(seed, BOOT_NONE, served, cov, log);
