@@ -70,6 +70,7 @@ enabled() {
 	cd /
 	pm2 restart 'My Shop' -- again
 	retry_until 10 grep 'hello again' "$T/shop/out.log"
+	lists .pm2_env.restart_time 1
 	run -1 pm2 restart 0 --name other
 	pm2 flush
 	[ ! -s "$T/shop/out.log" ]

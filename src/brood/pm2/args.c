@@ -7,12 +7,14 @@
 #include <errno.h>
 #include <string.h>
 
+#include "brood/import/splitwords.h"
 #include "lib/util/err.h"
 #include "lib/util/str.h"
 
 enum arity {
 	ARITY_NONE,
 	ARITY_ONE,
+	ARITY_WORDS, /* one value, which is split at spaces */
 	ARITY_OPTIONAL,
 	ARITY_LIST, /* an optional value; repeating the flag adds to the list */
 	ARITY_NUMBERS, /* one value, and all numbers that follow it */
@@ -56,7 +58,7 @@ static const struct pm2_flag {
     {"cron", 'c', ARITY_ONE, "cron_restart"},
     {"cron-restart", 0, ARITY_ONE, "cron_restart"},
     {"watch", 0, ARITY_LIST, "watch"},
-    {"ignore-watch", 0, ARITY_ONE, "ignore_watch"},
+    {"ignore-watch", 0, ARITY_WORDS, "ignore_watch"},
     {"disable-source-map-support", 0, ARITY_NONE, "disable_source_map_support"},
     {"env", 0, ARITY_ONE, NULL},
     {"only", 0, ARITY_ONE, NULL},
@@ -117,10 +119,12 @@ static int
 take_flag(struct pm2_args *a, const struct pm2_flag *f, const char *value, char *const **next,
     struct err *e)
 {
-	bool needs_value = f->arity == ARITY_ONE || f->arity == ARITY_NUMBERS;
+	bool needs_value =
+	    f->arity == ARITY_ONE || f->arity == ARITY_WORDS || f->arity == ARITY_NUMBERS;
 	json_t *into = f->key ? a->settings : a->options;
 	const char *key = f->key ? f->key : f->name;
-	int r;
+	struct words parts = {0};
+	int r = 0;
 
 	if (!value && f->arity != ARITY_NONE && **next &&
 	    (needs_value ? strcmp(**next, "--") != 0 : !is_flag(**next)))
@@ -134,10 +138,15 @@ take_flag(struct pm2_args *a, const struct pm2_flag *f, const char *value, char 
 	if (!value)
 		r = json_object_set_new(
 		    into, key, json_boolean(!f->key || !word_begins(f->name, "no-")));
+	else if (f->arity == ARITY_WORDS)
+		words_split_pm2(value, &parts);
 	else if (f->arity == ARITY_LIST || f->arity == ARITY_NUMBERS)
 		r = append_value(into, key, value);
 	else
 		r = json_object_set_new(into, key, json_string(value));
+	for (size_t i = 0; i < parts.len; i++)
+		r |= append_value(into, key, parts.items[i]);
+	words_free(&parts);
 	while (f->arity == ARITY_NUMBERS && **next && !(**next)[strspn(**next, "0123456789")])
 		r |= append_value(into, key, *(*next)++);
 	return r < 0 ? -ENOMEM : 0;

@@ -1,9 +1,9 @@
 /*
- * state: the two things that PM2 remembers and a master does not. Each PM2_HOME has one JSON file for them,
+ * state: what PM2 remembers and a master does not. Each PM2_HOME has one JSON file,
  * next to the saved instances:
  *
  *	version	1
- *	ids	instance -> APP.SLOT -> id
+ *	ids	instance -> APP.SLOT -> [id, restarts last seen, starts among them, was stopped]
  *	next	the next id
  *	saved	the apps that were enabled when they were deleted, each with true
  *
@@ -124,29 +124,46 @@ pm2_suspend_boot(struct pm2_call *c, const char *name)
 	return close_state(c, &s, code);
 }
 
-/* Gives the worker its stored id or the next one, records that in `ids`, and inserts the worker into `sorted`. */
+/* Gives the worker its stored id or the next one, and returns its new entry. A master counts a start after a
+ * stop as a restart, but PM2 does not, so those are subtracted. */
+static json_t *
+update_worker(struct pm2_state *s, const json_t *worker, json_t *stored)
+{
+	json_t *env = pm2_env_of(worker);
+	int id, seen = 0, starts = 0, was_stopped = 0,
+	        restarts = (int)number_of(env, "restart_time");
+
+	if (json_unpack(stored, "[iiib]", &id, &seen, &starts, &was_stopped) < 0 || id >= s->next)
+		id = s->next++;
+	if (restarts < seen || starts < 0 || starts > seen) /* a new master, or a damaged entry */
+		starts = 0;
+	else if (was_stopped && restarts > seen)
+		starts++;
+	(void)json_object_set_new(env, "restart_time", json_integer(restarts - starts));
+	(void)json_object_set_new(env, "pm_id", json_integer(id));
+	(void)json_object_set_new(pm2_shown(worker), "pm_id", json_integer(id));
+	return json_pack(
+	    "[iiib]", id, restarts, starts, strcmp(text_of(env, "status"), "stopped") == 0);
+}
+
+/* Records the worker in `ids`, and inserts it into `sorted`. */
 static void
 assign_id(struct pm2_state *s, json_t *worker, json_t *ids, json_t *sorted)
 {
 	const char *instance = text_of(worker, "instance");
 	size_t at = json_array_size(sorted);
 	char key[96];
-	json_t *id;
 
 	(void)snprintf(
 	    key, sizeof(key), "%s.%d", text_of(worker, "name"), (int)number_of(worker, "slot"));
-	id = json_object_get(json_object_get(s->ids, instance), key);
-	id = json_is_integer(id) && json_integer_value(id) < s->next ? json_incref(id)
-	                                                             : json_integer(s->next++);
-	while (at > 0 && number_of(pm2_shown(json_array_get(sorted, at - 1)), "pm_id") >
-	                     json_integer_value(id))
-		at--;
-	(void)json_array_insert(sorted, at, worker);
 	if (!json_object_get(ids, instance))
 		(void)json_object_set_new(ids, instance, json_object());
-	(void)json_object_set(json_object_get(ids, instance), key, id);
-	(void)json_object_set(pm2_env_of(worker), "pm_id", id);
-	(void)json_object_set_new(pm2_shown(worker), "pm_id", id);
+	(void)json_object_set_new(json_object_get(ids, instance), key,
+	    update_worker(s, worker, json_object_get(json_object_get(s->ids, instance), key)));
+	while (at > 0 && number_of(pm2_shown(json_array_get(sorted, at - 1)), "pm_id") >
+	                     number_of(pm2_shown(worker), "pm_id"))
+		at--;
+	(void)json_array_insert(sorted, at, worker);
 }
 
 static void
