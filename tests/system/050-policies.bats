@@ -285,7 +285,7 @@ stop_timeout = 1h" --ignore TERM --until-generation 1
 }
 
 @test "a failure at slot 2 goes back: the old program in all slots, and none was missing" {
-	web 4 "min_uptime = 1ms" --only-slot 2 --from-generation 2 --say-err '"no such table"' --exit-before-ready 3
+	web 4 $'min_uptime = 1ms\nrollout = gradual' --only-slot 2 --from-generation 2 --say-err '"no such table"' --exit-before-ready 3
 	retry_until 20 app_is .ready 4
 	untouched=$(worker 3) kept=$(worker 2)
 	watch .ready
