@@ -23,4 +23,4 @@ install-pm2-links:
 	done
 uninstall-pm2-links:
 	for name in pm2 pm2-runtime pm2-docker; do rm -f "$(DESTDIR)$(pm2linkdir)/$$name"; done
-	-rmdir "$(DESTDIR)$(pm2linkdir)" 2>/dev/null
+	-rmdir "$(DESTDIR)$(pm2linkdir)" "$(DESTDIR)$(pkgdatadir)" 2>/dev/null
