@@ -70,7 +70,7 @@ json_t *pm2_group(const json_t *workers);
 /* Runs one of brood's commands, with the options in c->cli, for each item of pm2_group(). */
 int pm2_run_verb(const struct pm2_call *c, const struct verb *verb, const json_t *apps);
 
-/* start.c */
+/* ecosystem.c */
 /* Appends the workers of a file's apps to the array `out`. */
 int pm2_select_file(const struct pm2_call *c, const char *file, json_t *out);
 int pm2_start(struct pm2_call *c);
@@ -82,7 +82,7 @@ int pm2_save(struct pm2_call *c);
 int pm2_resurrect(struct pm2_call *c);
 int pm2_startup(struct pm2_call *c);
 
-/* show.c */
+/* listing.c */
 int pm2_list(struct pm2_call *c);
 int pm2_jlist(struct pm2_call *c);
 int pm2_describe(struct pm2_call *c);

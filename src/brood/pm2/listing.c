@@ -1,5 +1,5 @@
 /*
- * show: the output that scripts read. They count the vertical bars of a table as fields, so those must stay.
+ * listing: the output that scripts read. They count the vertical bars of a table as fields, so those must stay.
  */
 #include <string.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /*
- * start: start, restart and reload. A script with flags becomes a one-app ecosystem file in memory, so only the
+ * ecosystem: start, restart and reload. A script with flags becomes a one-app ecosystem file in memory, so only the
  * importer decides what a flag means.
  */
 #include <stdlib.h>
