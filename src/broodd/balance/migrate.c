@@ -17,9 +17,11 @@
 #include "lib/reuseport/queue.h"
 #include "lib/util/clock.h"
 
-/* Without a free CPU, freezing is slow and gains little. So it may take only a tenth of the master's time. */
-#define PAUSE_FACTOR 10
-#define PAUSE_MAX_US 20000
+/* Without a free CPU, moves are slow and gain little. So they may take a twentieth of the master's time on
+ * average. Unused time is saved up, so that an occasional blocked worker is still relieved at once. */
+#define PAUSE_FACTOR 20
+#define PAUSE_MAX_US 64000
+#define SAVED_MAX_US 500000
 
 bool
 migrate_is_available(void)
@@ -66,6 +68,18 @@ freeze_seat(struct loop *l, struct freeze *f, const struct app *app, unsigned sl
 	return r;
 }
 
+static void
+charge_move(struct balance *b, uint64_t began_us)
+{
+	uint64_t now_us = clock_now_us();
+
+	if (b->next_freeze_us + SAVED_MAX_US < now_us)
+		b->next_freeze_us = now_us - SAVED_MAX_US;
+	b->next_freeze_us += PAUSE_FACTOR * (now_us - began_us);
+	if (b->next_freeze_us > now_us + PAUSE_MAX_US)
+		b->next_freeze_us = now_us + PAUSE_MAX_US;
+}
+
 static enum requeue_result
 migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, unsigned *moved)
 {
@@ -73,7 +87,7 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
 	int fd = listener_fd(ls, slot, a->seat), readers[EBPF_READERS_MAX];
 	size_t n = find_readers(app, ls, slot, a->seat, readers);
-	uint64_t began_us = clock_now_us(), pause_us;
+	uint64_t began_us = clock_now_us();
 	struct freeze frozen = {0};
 
 	if (!migrate_is_available())
@@ -89,8 +103,7 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
 		*moved += len;
 	freeze_end(&frozen);
-	pause_us = PAUSE_FACTOR * (clock_now_us() - began_us);
-	l->balance->next_freeze_us = began_us + (pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
+	charge_move(l->balance, began_us);
 	return REQUEUE_ATTEMPTED;
 }
 
