@@ -187,7 +187,7 @@ find_format(struct importfile *j)
 	if (other) {
 		cli_fail(cli, CLI_USAGE, "import: %s is a %s file, which brood cannot read", word,
 		    other);
-		cli_hint(cli, "see brood(1) for the brood.conf equivalents of %s settings", other);
+		cli_hint(cli, "see brood-import(7) for the equivalents of %s settings", other);
 		return CLI_USAGE;
 	}
 	if (j->format == FORMAT_MAX) {

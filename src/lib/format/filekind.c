@@ -120,8 +120,9 @@ filekind_advise(enum file_is kind, const char *path, struct str *out)
 	if (kind == FILE_IS_UNKNOWN)
 		return false;
 	if (kind == FILE_IS_COMPOSE) {
-		str_add(out, "is a Docker Compose file, which brood cannot read; see brood(1) for "
-		             "the equivalent brood.conf keys");
+		str_add(out,
+		    "is a Docker Compose file, which brood cannot read; see brood-import(7) for "
+		    "the equivalent brood.conf keys");
 		return true;
 	}
 	if (kind == FILE_IS_PACKAGE) {
