@@ -81,6 +81,30 @@ served_without_a_restart() {
 	stop_master
 }
 
+@test "a second port that still accepts does not keep a hung worker alive" {
+	local other
+
+	free_port other
+	cat > "$T/app.py" <<- 'END'
+		import socket, time
+		server = socket.socket(fileno=4)
+		while True: server.accept()[0].close(), time.sleep(0.1)
+	END
+	start_web "python3 $T/app.py" "listen = 127.0.0.1:$other
+ready = delay:1s
+watchdog = 2s
+stop_timeout = 1s"
+	ctl scale web 1
+	pid=$(worker 0)
+	spawn python3 -c 'import socket, sys
+waiting = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+for _ in range(900): socket.create_connection(("127.0.0.1", int(sys.argv[2]))).recv(1)' "$PORT" "$other"
+	retry_until 60 ended "$pid"
+	log_has 'did not accept connections for .*watchdog'
+	kill "$SPAWNED" || true # the abort may have reset its connection
+	stop_master
+}
+
 @test "R13 a starting worker leaves a shared socket non-blocking" {
 	need_facility pidfd_getfd
 	cat > "$T/app.py" <<- END

@@ -384,6 +384,10 @@ START_TEST(long_stall_attracts_no_clients_while_another_worker_is_briefly_busy)
 	later(SEC);
 	stand_still((unsigned[]){1, 2}, 2);
 	ck_assert_str_eq(table(), "1.0");
+	/* Clients that cannot be moved would never get away from it. */
+	core->apps->generation->moves_queues = false;
+	look((unsigned[]){1, 50}, 2);
+	ck_assert_str_eq(table(), "1.0");
 }
 END_TEST
 
@@ -793,6 +797,13 @@ START_TEST(only_clients_ahead_of_a_health_check_postpone_its_timeout)
 	due_us = now + conf.probe_timeout_ms * MS;
 	look((unsigned[]){2}, 1);
 	ck_assert_uint_eq(health_deadline_us(slot_worker(0)), due_us);
+	/* Responses to other requests do so only within a limit. */
+	for (int i = 0; i < 20; i++) {
+		later(200 * MS);
+		reports_blocked(1, false);
+	}
+	ck_assert_uint_eq(
+	    health_deadline_us(slot_worker(0)), due_us + 3 * conf.probe_timeout_ms * MS);
 }
 END_TEST
 

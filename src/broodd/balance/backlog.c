@@ -416,7 +416,9 @@ sample_socket(struct backlog *o, struct look *x)
 	s->len += x->len;
 	if (!x->is_first)
 		s->elsewhere += x->len;
-	if (x->is_steered && !s->was_moved && x->len < expected)
+	/* A thread that serves a metrics port must not hide that the main port is stuck. */
+	if (x->is_steered && !s->was_moved && x->len < expected &&
+	    (x->is_first || s->len == s->elsewhere))
 		s->accepted += expected - x->len;
 }
 

@@ -253,16 +253,19 @@ void
 loopwatch_progress(void)
 {
 	static struct timespec last;
+	static int64_t restarted_ns; /* the turn that this function began last */
+	int64_t turn_ns = atomic_load(&watch.turn_ns);
 	struct timespec now;
 
 	(void)clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
 	if (now.tv_nsec == last.tv_nsec && now.tv_sec == last.tv_sec)
 		return;
 	last = now;
-	if (loopwatch_busy_ns() - atomic_load(&watch.turn_ns) < BLOCKED_NS / 4)
+	if (loopwatch_busy_ns() - turn_ns < BLOCKED_NS / 4)
 		return;
-	(void)loopwatch_turn();
-	(void)report_blocked(0); /* the next response tries again */
+	if (turn_ns == restarted_ns)
+		(void)report_blocked(0); /* a later response tries again */
+	restarted_ns = loopwatch_turn();
 }
 
 /* Returns true while the turn may be long only because its thread is waiting for a CPU. Its stack

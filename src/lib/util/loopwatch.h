@@ -74,7 +74,8 @@ int64_t loopwatch_turn(void);
 void loopwatch_enter(void);
 void loopwatch_sleep(void);
 /* Call this for each response. A turn that answers many requests is not blocked, but it accepts no connection. So
- * this restarts the turn, and sends BROOD_BLOCKED=0, if the turn has lasted for a quarter of LOOPWATCH_BLOCKED_MS. */
+ * this restarts a turn that has lasted for a quarter of LOOPWATCH_BLOCKED_MS. From the second restart on, it also
+ * sends BROOD_BLOCKED=0. */
 void loopwatch_progress(void);
 /* Returns the time on a clock that stops while idle_ns() advances. */
 int64_t loopwatch_busy_ns(void);

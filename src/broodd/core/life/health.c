@@ -11,7 +11,8 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 
-#define REPEAT_MS 250 /* before a check that was moved is repeated */
+#define REPEAT_MS    250 /* before a check that was moved is repeated */
+#define TIMEOUTS_MAX 4 /* the longest that responses to other requests can stretch a check */
 
 /* Returns the check's path or program, or NULL if the app has no check. */
 static const char *
@@ -51,10 +52,17 @@ health_resume(struct worker *w)
 	start_check(w, UINT_MAX);
 }
 
+/* The check may be waiting for the end of a long turn. But its handler may also hang, hence the limit. */
 uint64_t
 health_deadline_us(const struct worker *w)
 {
-	return w->serving.check_since_us + w->generation->conf->probe_timeout_ms * 1000;
+	uint64_t timeout_us = w->generation->conf->probe_timeout_ms * 1000;
+	uint64_t since_us = w->serving.check_since_us;
+	uint64_t limit_us = since_us + TIMEOUTS_MAX * timeout_us;
+
+	if (w->serving.responded_us > since_us)
+		since_us = w->serving.responded_us;
+	return since_us + timeout_us < limit_us ? since_us + timeout_us : limit_us;
 }
 
 /* Otherwise a worker that is always busy would never be checked. */
@@ -92,12 +100,6 @@ health_on_sample(struct worker *w, const struct queue_sample *q)
 		w->serving.check_since_us = w->app->core->now_us;
 	ahead -= q->accepted < ahead ? q->accepted : ahead;
 	w->serving.check_ahead = ahead < q->len ? ahead : q->len;
-}
-
-void
-health_on_response(struct worker *w)
-{
-	w->serving.check_since_us = w->app->core->now_us;
 }
 
 static void

@@ -26,8 +26,6 @@ bool health_holds_queue(const struct worker *w);
 void health_on_due(struct worker *w);
 /* A sample of the worker's queue. */
 void health_on_sample(struct worker *w, const struct queue_sample *q);
-/* The worker is answering other requests in one long turn of its event loop. */
-void health_on_response(struct worker *w);
 /* EVENT_PROBED with PROBE_HEALTH. */
 void health_on_result(struct worker *w, const struct event *ev);
 

@@ -4,6 +4,8 @@
  */
 #include "broodd/core/life/progress.h"
 
+#include <limits.h>
+
 #include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/stall.h"
@@ -36,11 +38,14 @@ progress_best_pace(const struct app *a)
 }
 
 /* Under light traffic, a hung worker is not passed over for a long time. Its short queue must not
- * attract clients whenever the others are busy for a moment. */
+ * attract clients whenever the others are busy for a moment. If they could never be moved away, it is
+ * the last choice. */
 unsigned
 progress_backlog(const struct worker *w)
 {
-	return w->serving.queue_len + (w->serving.stall_logged ? TURNS_MISSED : 0);
+	unsigned penalty = w->generation->moves_queues ? TURNS_MISSED : UINT_MAX / 2;
+
+	return w->serving.queue_len + (w->serving.stall_logged ? penalty : 0);
 }
 
 uint64_t
@@ -156,5 +161,5 @@ void
 progress_on_response(struct worker *w)
 {
 	stall_on_progress(w);
-	health_on_response(w);
+	w->serving.responded_us = w->app->core->now_us;
 }

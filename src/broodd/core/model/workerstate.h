@@ -80,6 +80,7 @@ struct worker_serving {
 	bool is_checking; /* a health check is under way */
 	uint64_t check_since_us; /* its timeout counts from here */
 	unsigned check_ahead; /* clients that are queued ahead of it */
+	uint64_t responded_us; /* when it last reported a response in a long turn of its loop */
 	bool is_attached; /* it may be at a breakpoint, so silence is no evidence */
 	unsigned queue_len; /* of its accept queue, in the last sample */
 	uint64_t queue_since_us; /* since when the queue has stood still, unless it is empty */

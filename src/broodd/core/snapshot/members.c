@@ -389,6 +389,7 @@ static const struct member worker_rows[] = {
     SAVED("checking", serving.is_checking),
     REBUILT(serving.check_since_us),
     REBUILT(serving.check_ahead),
+    REBUILT(serving.responded_us),
     REBUILT(serving.is_attached),
     SAVED("queue", serving.queue_len),
     SAVED("queue_since_us", serving.queue_since_us),
