@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "broodd/core/life/health.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/cluster.h"
 
 #define SLOTS       8

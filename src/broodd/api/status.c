@@ -16,7 +16,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/core/life/readiness.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/deploy/deploy.h"
 #include "broodd/core/deploy/deployorder.h"

@@ -5,7 +5,7 @@
 #include "broodd/balance/migrate.h"
 
 #include "broodd/balance/balance.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"

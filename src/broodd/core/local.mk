@@ -35,8 +35,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/oom.h \
 	src/broodd/core/life/ownport.c \
 	src/broodd/core/life/ownport.h \
-	src/broodd/core/life/progress.c \
-	src/broodd/core/life/progress.h \
 	src/broodd/core/life/readiness.c \
 	src/broodd/core/life/readiness.h \
 	src/broodd/core/life/recycle.c \
@@ -110,6 +108,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/sockets/pair.h \
 	src/broodd/core/sockets/portpolicy.c \
 	src/broodd/core/sockets/portpolicy.h \
+	src/broodd/core/sockets/progress.c \
+	src/broodd/core/sockets/progress.h \
 	src/broodd/core/sockets/steeringset.c \
 	src/broodd/core/sockets/steeringset.h
 

@@ -22,7 +22,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/launch/prepared.h"

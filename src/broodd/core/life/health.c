@@ -6,7 +6,7 @@
 #include <limits.h>
 
 #include "broodd/core/deploy/proof.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/life/worker.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"

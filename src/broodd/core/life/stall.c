@@ -12,7 +12,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
 

@@ -12,7 +12,7 @@ enum worker_state {
 	WORKER_STARTING, /* a process, not ready */
 	WORKER_PARKED, /* a spare: booted, and its listen() waits until a slot needs it */
 	WORKER_READY,
-	WORKER_STALLED, /* serving, but busy or hung (life/progress.h) */
+	WORKER_STALLED, /* serving, but busy or hung (sockets/progress.h) */
 	WORKER_DRAINING, /* finishes what it has; its slot has another worker, or none */
 	WORKER_STOPPING, /* got a signal that is to end it */
 	WORKER_DEAD, /* reaped, or never was */

@@ -8,7 +8,7 @@
  */
 #include "broodd/core/slots/scaling.h"
 
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"

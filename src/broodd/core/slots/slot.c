@@ -11,7 +11,7 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/ownport.h"

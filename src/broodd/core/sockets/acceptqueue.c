@@ -9,7 +9,7 @@
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/health.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/life/worker.h"
 #include "broodd/core/sockets/steeringset.h"
 

@@ -25,7 +25,7 @@
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/slots/slot.h"
 

@@ -2,7 +2,7 @@
  * progress: reads each worker's progress from the samples of its accept queue, and passes it on to
  * the deadlines that count from it.
  */
-#include "broodd/core/life/progress.h"
+#include "broodd/core/sockets/progress.h"
 
 #include <limits.h>
 
