@@ -119,3 +119,117 @@ END
 	grep -q '\.env:2:1' "$LOG"
 	run -1 grep -r "$MARK" "$T/seen" "$LOG"
 }
+
+# page_shows APP FILTER: saves all that both pages serve, and succeeds if both match jq's FILTER for that app.
+page_shows() {
+	local port
+
+	for port in "$HTTP" "$STANDALONE"; do
+		curl -sS -m 30 "http://127.0.0.1:$port/{,status.json,metrics,readyz,livez}" >> "$T/served" &&
+			get /page.json "$port" | tee -a "$T/served" |
+			json_holds ".apps[] | select(.name == \"$1\") | $2" > /dev/null || return 1
+	done
+}
+
+await_finding() {
+	retry_until 90 page_shows "$1" "any(.findings[]; .kind == \"$2\")"
+}
+
+# secret_app NAME COMMAND [LINE...]: prints the sections of an app that has a secret in each usual place.
+secret_app() {
+	printf '%s\n' "[app:$1]" "command = $2 --password=$MARK \${TOKEN}" 'workers = 1' \
+		'stop_timeout = 1s' "directory = \${DIR}/${LINK:-.}" 'env_file = app.env' "${@:3}" "[env:$1]" "KEY = $MARK"
+}
+
+# start_pages < APPS: starts a master with its own page, and a second page that connects as an admin.
+start_pages() {
+	free_port
+	HTTP=$PORT
+	free_port
+	STANDALONE=$PORT
+	write_conf < <(cat && printf '[http]\nlisten = 127.0.0.1:%d\n' "$HTTP")
+	start_master_unready
+	spawn brood-httpd -i "$NAME" -l "127.0.0.1:$STANDALONE"
+	retry_until 20 answers "$HTTP"
+	retry_until 20 answers "$STANDALONE"
+}
+
+plant_secrets() {
+	need curl pgrep prlimit
+	export TOKEN=$MARK-token DIR=$T/$MARK-dir
+	mkdir "$DIR"
+	echo "URL=postgres://shop:$MARK@db/shop" > app.env
+	printf '#!/bin/sh\n[ -e %s/well ] || { echo "cannot reach $URL $KEY $*"; exit 3; }\n' "$T" > check
+	printf '#!/bin/sh\nexec sleep 3600\n' > idle
+	printf '#!/bin/sh\necho "$PWD: $2 is invalid" >&2\nexit 3\n' > "$DIR/$TOKEN"
+	chmod +x check idle "$DIR/$TOKEN"
+}
+
+served_no_secret() {
+	grep -qF '${DIR}' served
+	run -1 grep -om 5 ".\{0,100\}$MARK" served
+}
+
+@test "the status page shows no secret when checks, commands and logs fail" {
+	plant_secrets
+	start_pages < <(
+		secret_app unready "$T/idle" "ready = exec:$T/check $MARK" 'ready_timeout = 2s'
+		secret_app unwell "$T/idle" "probe = exec:$T/check $MARK" 'probe_interval = 500ms' \
+			'probe_failures = 1' 'ready = delay:1ms'
+		secret_app unreleased "$T/idle" "release = $T/check $MARK"
+		secret_app job './${TOKEN}' 'schedule = 0 3 1 1 *'
+		secret_app migrate './${TOKEN}' 'restart = never' 'listen = none'
+		secret_app migrated "$T/idle" 'after = migrate'
+		secret_app chatty "sh -c 'while echo \$\$KEY; do sleep 1; done'" 'log = file:${DIR}/full.log'
+	)
+	run_failing ctl run-now job
+	await_finding job failed_run
+	retry_until 60 page_shows unwell 'any(.last_deaths[]; .cause == "probe")'
+	await_finding unready not_ready
+	await_finding migrate failed_migration
+	retry_until 20 test -s "$DIR/full.log"
+	prlimit --pid "$(pgrep -P "$MASTER" -f full.log)" --fsize=0:
+	await_finding chatty log_loss
+	for app in unready unreleased; do
+		retry_until 60 page_shows $app 'tostring | contains("exit 3")'
+	done
+	[[ $(ctl why unreleased) == *"cannot reach postgres://shop:$MARK@"* ]]
+	served_no_secret
+}
+
+@test "the status page shows no secret when requests and deploys fail" {
+	need node
+	plant_secrets
+	mkdir -p "$DIR"/releases/{1,2}
+	ln -s releases/1 "$DIR/current"
+	cp "$TESTS_DIR/system/programs/failing.cjs" "$DIR"
+	touch well
+	web=$PORT
+	free_port
+	start_pages < <(
+		secret_app web 'node failing.cjs' "listen = 127.0.0.1:$web"
+		secret_app probed 'node failing.cjs' "listen = 127.0.0.1:$PORT" \
+			"probe = http:/health?token=$MARK" 'probe_interval = 1s' 'probe_failures = 1'
+		LINK=current secret_app linked "$T/idle" "release = $T/check" 'ready = delay:1ms'
+		secret_app inplace "sh -c 'test -e $T/well && exec $T/idle'" "ready = exec:$T/check"
+	)
+	retry_until 60 page_shows probed 'any(.last_deaths[]; .cause == "probe")'
+	ctl stop probed
+	for app in web linked inplace; do
+		retry_until 60 page_shows $app '.ready == 1'
+	done
+	rm well
+	ln -sfn releases/2 "$DIR/current"
+	run_failing ctl deploy linked
+	await_finding linked rejected_release
+	run_failing ctl deploy inplace
+	await_finding inplace failed_deploy
+	curl -s "http://127.0.0.1:$web/$MARK?token=$MARK[1-12]"
+	await_finding web http_errors
+	spawn curl -s "http://127.0.0.1:$web/block"
+	await_finding web stalled
+	spawn curl -s "http://127.0.0.1:$web/$MARK"
+	await_finding web long_queue
+	touch "$DIR/fixed"
+	served_no_secret
+}

@@ -350,6 +350,16 @@ START_TEST(an_obituary_as_json_has_code_or_signal)
 }
 END_TEST
 
+START_TEST(a_public_reason_has_neither_output_nor_a_query)
+{
+	char output[] = "not ready: exit 3:" REASON_OUTPUT "secret";
+	char query[] = "health check /up?token=a?b failed: /cut?off";
+
+	ck_assert_str_eq(reason_make_public(output), "not ready: exit 3");
+	ck_assert_str_eq(reason_make_public(query), "health check /up? failed: /cut?");
+}
+END_TEST
+
 START_TEST(an_old_reason_is_split_before_the_output)
 {
 	static const char *const rows[][2] = {
@@ -397,6 +407,7 @@ main(void)
 	tcase_add_test(tc, an_end_is_told_in_a_few_words);
 	tcase_add_test(tc, an_obituary_as_json_has_code_or_signal);
 	tcase_add_test(tc, an_old_reason_is_split_before_the_output);
+	tcase_add_test(tc, a_public_reason_has_neither_output_nor_a_query);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);
