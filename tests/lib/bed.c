@@ -27,7 +27,7 @@
 #include "ports.h"
 #include "processes.h"
 
-#define MOST 256
+#define MOST     256
 #define PAUSE_MS 20
 
 struct list {

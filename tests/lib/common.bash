@@ -368,7 +368,7 @@ fd_count() {
 }
 
 fds_at_most() {
-	[ "$(fd_count "$1")" -le "$2" ]
+	! ended "$1" && [ "$(fd_count "$1")" -le "$2" ]
 }
 
 # ---- ports

@@ -87,7 +87,7 @@ page_interrupts() {
 page_type() {
 	local patterns
 
-	if [ -z "$2" ]; then
+	if [ -z "$2" ] || [ "$2" = $'...\n' ]; then
 		eval "$1" > "$T/printed" 2>&1 < /dev/null
 		return
 	fi

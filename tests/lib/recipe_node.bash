@@ -59,7 +59,7 @@ need_packages() {
 }
 
 knows_nothing_of_brood() {
-	! grep -rqi brood "$1" --exclude=brood.conf --exclude-dir=node_modules
+	[ -e "$1" ] && ! grep -rqi brood "$1" --exclude=brood.conf --exclude-dir=node_modules
 }
 
 # Programs find their packages where their own file is.

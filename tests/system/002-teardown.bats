@@ -68,10 +68,10 @@ teardown_reports() {
 }
 
 @test "a port that is still in use fails the test" {
-	port=$(freeport)
-	printf '[app:web]\ncommand = brood-hello\nlisten = 127.0.0.1:%d\n' "$port" | write_conf
+	busy=$(freeport)
+	printf '[app:web]\ncommand = brood-hello\nlisten = 127.0.0.1:%d\n' "$busy" | write_conf
 	start_master
-	TEARDOWN_WAIT_MS=0 teardown_reports "still in use: port: $port" "PORTS+=($port)"
+	TEARDOWN_WAIT_MS=0 teardown_reports "still in use: port: $busy" "PORTS+=($busy)"
 }
 
 @test "a sanitizer's report or a failed assertion fails the test, wherever it is written" {
@@ -124,6 +124,7 @@ teardown_reports() {
 	run ! answers
 	run -1 ended $$
 	run -1 fds_at_most $$ 1
+	run -1 fds_at_most "$(sh -c 'echo $$')" 100
 	run -1 logged .
 	run -1 log_count_is . 1
 	CI=true run -1 need no-such-program

@@ -122,11 +122,11 @@ END
 
 # page_shows APP FILTER: saves all that both pages serve, and succeeds if both match jq's FILTER for that app.
 page_shows() {
-	local port
+	local page
 
-	for port in "$HTTP" "$STANDALONE"; do
-		curl -sS -m 30 "http://127.0.0.1:$port/{,status.json,metrics,readyz,livez}" >> "$T/served" &&
-			get /page.json "$port" | tee -a "$T/served" |
+	for page in "$HTTP" "$STANDALONE"; do
+		curl -sS -m 30 "http://127.0.0.1:$page/{,status.json,metrics,readyz,livez}" >> "$T/served" &&
+			get /page.json "$page" | tee -a "$T/served" |
 			json_holds ".apps[] | select(.name == \"$1\") | $2" > /dev/null || return 1
 	done
 }
@@ -224,7 +224,7 @@ served_no_secret() {
 	await_finding linked rejected_release
 	run_failing ctl deploy inplace
 	await_finding inplace failed_deploy
-	curl -s "http://127.0.0.1:$web/$MARK?token=$MARK[1-12]"
+	curl -s "http://127.0.0.1:$web/$MARK?token=${MARK}[1-12]"
 	await_finding web http_errors
 	spawn curl -s "http://127.0.0.1:$web/block"
 	await_finding web stalled

@@ -35,6 +35,7 @@ project() {
 @test "-i 4 gets the hint about -n wherever it stands" {
 	for line in 'start -i 4 ./svc' '-i 4 start ./svc' 'start ./svc -i 4 --name web' 'start -i 4 sleep 5' \
 		'start sleep -i 4 -- 5' 'deploy ./svc -i 4' 'deploy ./svc -i 4 --name web' 'run -i 4 node gone.js'; do
+		# shellcheck disable=SC2086 # several words
 		run_failing brood $line
 		echo "$line: $output"
 		[[ $output == *'-n 4'* ]]

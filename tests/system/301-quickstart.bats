@@ -108,3 +108,18 @@ suite_skips() {
 	CI=true QUICKSTART_RESTRICTED=yes run -1 tree/contrib/quickstart check
 	[[ $output == *"some test # SKIP no tzdata"* ]]
 }
+
+@test "a failed test, a missing result and an empty suite each fail the run" {
+	need make
+	suite_skips 'unavailable: root'
+	for results in 'PASS FAIL' 'PASS ERROR' 'PASS XPASS' SKIP; do
+		# shellcheck disable=SC2086 # several words
+		printf ':test-result: %s\n' $results > tree/build/results
+		run -1 tree/contrib/quickstart check
+		[[ $output == *@('1 passed, 1 failed'|'0 passed')* ]]
+	done
+	suite_skips 'unavailable: root'
+	sed -i 's,@echo tests/a.trs,&; echo tests/b.trs,' tree/build/Makefile
+	run -1 tree/contrib/quickstart check
+	[[ $output == *'1 of 2 test programs left no result'* ]]
+}
