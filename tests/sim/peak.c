@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "broodd/core/life/health.h"
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/model/cluster.h"
 
 #define SLOTS       8
@@ -114,7 +114,7 @@ move_queue(struct peak *p, struct queue *from)
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (worker_serves(w) && progress_pace(w) == progress_best_pace(a) &&
+		if (worker_serves(w) && pace_of(w) == pace_best(a) &&
 		    &p->queues[i][w->seat] != from)
 			receivers[n++] = &p->queues[i][w->seat];
 	}

@@ -82,9 +82,8 @@ served_without_a_restart() {
 }
 
 @test "a second port that still accepts does not keep a hung worker alive" {
-	local other
-
-	free_port other
+	other=$PORT
+	free_port
 	cat > "$T/app.py" <<- 'END'
 		import socket, time
 		server = socket.socket(fileno=4)

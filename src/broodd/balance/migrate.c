@@ -5,7 +5,7 @@
 #include "broodd/balance/migrate.h"
 
 #include "broodd/balance/balance.h"
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"
@@ -34,13 +34,13 @@ static size_t
 find_readers(const struct app *a, const struct listener *ls, unsigned slot, unsigned seat,
     int fds[EBPF_READERS_MAX])
 {
-	enum pace best = progress_best_pace(a);
+	enum pace best = pace_best(a);
 	size_t n = 0;
 
 	for (unsigned i = 1; i < a->slots_len + 1 && n < EBPF_READERS_MAX; i++) {
 		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
 
-		if (best != PACE_HUNG && progress_pace(w) == best &&
+		if (best != PACE_HUNG && pace_of(w) == best &&
 		    (worker_home(w) != slot || w->seat != seat) &&
 		    worker_home(w) < listener_slots(ls))
 			fds[n++] = listener_fd(ls, worker_home(w), w->seat);

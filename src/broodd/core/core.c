@@ -34,6 +34,7 @@
 #include "broodd/core/slots/sleep.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/stall.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/snapshot/snapshot.h"
 #include "broodd/core/life/worker.h"
@@ -487,6 +488,17 @@ on_verified(struct app *a, const struct event *ev)
 	rollout_on_verified(a, ev->verified.intact ? NULL : fault);
 }
 
+static void
+on_worker_event(struct worker *w, const struct event *ev)
+{
+	if (ev->kind == EVENT_PROBED && ev->probed.kind == PROBE_HEALTH)
+		health_on_result(w, ev);
+	else if (ev->kind == EVENT_BLOCKED)
+		progress_on_blocked(w, ev->blocked.is_blocked);
+	else
+		worker_on_event(w, ev);
+}
+
 static int
 take_event(struct core *c, const struct event *ev)
 {
@@ -588,7 +600,7 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_REQUESTS:
 	case EVENT_OOM_KILLS:
 		if ((w = core_find_worker(c, ev->worker)))
-			worker_on_event(w, ev);
+			on_worker_event(w, ev);
 		return 0;
 	case EVENT_KIND_MAX:
 		break;

@@ -132,6 +132,8 @@ src_broodd_core_model_libmodel_a_SOURCES = \
 	src/broodd/core/model/names.c \
 	src/broodd/core/model/opstate.c \
 	src/broodd/core/model/opstate.h \
+	src/broodd/core/model/pace.c \
+	src/broodd/core/model/pace.h \
 	src/broodd/core/model/random.c \
 	src/broodd/core/model/random.h \
 	src/broodd/core/model/rejection.c \

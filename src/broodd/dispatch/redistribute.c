@@ -22,7 +22,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/launch/prepared.h"
@@ -77,7 +77,7 @@ candidate(const struct redistribution *r, const struct slot *s, const struct lis
     enum pace least)
 {
 	const struct worker *w = s->current;
-	struct proc *p = progress_pace(w) >= least ? procs_find(r->loop, w->id) : NULL;
+	struct proc *p = pace_of(w) >= least ? procs_find(r->loop, w->id) : NULL;
 
 	return p && p->node && node_serves(p->node, ls) ? p : NULL;
 }
@@ -88,7 +88,7 @@ static struct proc *
 pick(const struct redistribution *r, const char *app, const struct listener *ls)
 {
 	const struct app *a = core_find_app(r->loop->core, app);
-	enum pace least = a && progress_best_pace(a) == PACE_FREE ? PACE_FREE : PACE_BUSY;
+	enum pace least = a && pace_best(a) == PACE_FREE ? PACE_FREE : PACE_BUSY;
 	unsigned at = 0;
 
 	for (unsigned i = 0; a && i < a->slots_len; i++)
@@ -229,7 +229,7 @@ has_busy_reader(const struct redistribution *r, const struct source *s)
 {
 	const struct app *a = core_find_app(r->loop->core, s->app);
 
-	return progress_pace(app_find_reader(a, s->slot, s->seat)) != PACE_HUNG;
+	return pace_of(app_find_reader(a, s->slot, s->seat)) != PACE_HUNG;
 }
 
 /* A worker has taken its connection, so go on with the next ones. */

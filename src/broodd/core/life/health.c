@@ -14,26 +14,10 @@
 #define REPEAT_MS    250 /* before a check that was moved is repeated */
 #define TIMEOUTS_MAX 4 /* the longest that responses to other requests can stretch a check */
 
-/* Returns the check's path or program, or NULL if the app has no check. */
 static const char *
 check_name(const struct conf_app *conf)
 {
-	return conf->probe_path ? conf->probe_path : conf->probe_argv ? conf->probe_argv[0] : NULL;
-}
-
-static void
-schedule_in(struct worker *w, uint64_t ms)
-{
-	timer_arm(&w->app->core->timers, &w->probe, w->app->core->now_us + ms * 1000);
-}
-
-void
-health_schedule(struct worker *w)
-{
-	const struct conf_app *conf = w->generation->conf;
-
-	if (check_name(conf) && !w->serving.is_checking && !timer_is_armed(&w->probe))
-		schedule_in(w, conf->probe_interval_ms);
+	return conf->probe_path ? conf->probe_path : conf->probe_argv[0];
 }
 
 static void
@@ -70,7 +54,7 @@ bool
 health_holds_queue(const struct worker *w)
 {
 	return w->serving.is_checking && w->generation->conf->probe_path &&
-	       progress_pace(w) != PACE_HUNG && !progress_is_overdue(w, w->app->core->now_us);
+	       pace_of(w) != PACE_HUNG && !progress_is_overdue(w, w->app->core->now_us);
 }
 
 /* The watchdog is already dealing with such a worker. */
@@ -85,7 +69,7 @@ health_on_due(struct worker *w)
 {
 	if (is_silent(w) || w->replace_cause != CAUSE_NONE || w->serving.is_checking ||
 	    (w->state == WORKER_READY && w->probing))
-		health_schedule(w);
+		worker_arm_health(w);
 	else
 		start_check(w, worker_queue_len(w));
 }
@@ -145,10 +129,11 @@ health_on_result(struct worker *w, const struct event *ev)
 		return;
 	}
 	if (ev->probed.was_moved && !has_outlasted_check(w)) {
-		schedule_in(w, REPEAT_MS);
+		timer_arm(
+		    &w->app->core->timers, &w->probe, w->app->core->now_us + REPEAT_MS * 1000);
 		return;
 	}
-	health_schedule(w);
+	worker_arm_health(w);
 	if (ev->probed.ok || w->serving.is_attached)
 		w->serving.probe_failures = 0;
 	else if (!is_silent(w))

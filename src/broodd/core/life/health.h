@@ -13,8 +13,6 @@ struct event;
 struct queue_sample;
 struct worker;
 
-/* Schedules a serving worker's next check, unless one is already scheduled or under way. */
-void health_schedule(struct worker *w);
 /* Has a new master repeat the check that was under way. */
 void health_resume(struct worker *w);
 /* Returns when the check that is under way times out. Progress postpones that. */

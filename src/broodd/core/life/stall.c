@@ -10,9 +10,7 @@
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
-#include "broodd/core/sockets/progress.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
 
@@ -92,7 +90,7 @@ stall_begin(struct worker *w)
 	w->serving.stalled_us = w->serving.blocked_us = 0;
 	w->serving.queue_len = 0;
 	arm_ping(w);
-	health_schedule(w);
+	worker_arm_health(w);
 	watch_cpu(w);
 }
 
@@ -203,7 +201,7 @@ stall_recover(struct worker *w, const char *how)
 	w->serving.is_passed_over = false;
 	arm_ping(w);
 	watch_cpu(w);
-	health_schedule(w);
+	worker_arm_health(w);
 }
 
 /* The watchdog counts from now, since the report may have waited in the socket for a long time. */
@@ -215,7 +213,7 @@ begin_block(struct worker *w)
 	/* A neighbor may accept the test connection, so that would prove nothing. */
 	if (w->probing && (w->state == WORKER_STALLED || w->serving.cpu_probe_pending))
 		worker_probe(w, PROBE_NONE);
-	health_schedule(w);
+	worker_arm_health(w);
 	w->serving.cpu_probe_pending = false;
 	if (w->state == WORKER_READY)
 		stall_mark(w, true, reason);
@@ -233,8 +231,6 @@ stall_on_blocked(struct worker *w, bool is_blocked)
 	if (!is_blocked) {
 		if (w->serving.blocked_us != 0)
 			stall_recover(w, "event loop running again; back in service");
-		else
-			progress_on_response(w);
 		return;
 	}
 	if (w->serving.blocked_us == 0)

@@ -15,7 +15,6 @@
 #include "broodd/core/deploy/errorrate.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/deploy/headroom.h"
-#include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/oom.h"
 #include "broodd/core/sockets/pair.h"
@@ -200,10 +199,6 @@ on_replace_due(struct worker *w)
 static void
 on_probed(struct worker *w, const struct event *ev)
 {
-	if (ev->probed.kind == PROBE_HEALTH) {
-		health_on_result(w, ev);
-		return;
-	}
 	if (ev->probed.again) {
 		(void)snprintf(
 		    w->startup.probe_error, sizeof(w->startup.probe_error), "%s", ev->probed.what);
@@ -385,9 +380,6 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_ATTACHED:
 		stall_on_attached(w, ev->attached.is_attached);
 		break;
-	case EVENT_BLOCKED:
-		stall_on_blocked(w, ev->blocked.is_blocked);
-		break;
 	case EVENT_ASKED:
 		on_asked(w);
 		break;
@@ -447,6 +439,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_QUEUES:
 	case EVENT_ACTIVITY:
 	case EVENT_MEMORY:
+	case EVENT_BLOCKED:
 	case EVENT_WEIGHED:
 	case EVENT_KEEPER_LOST:
 	case EVENT_KIND_MAX:

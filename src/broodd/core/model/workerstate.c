@@ -76,3 +76,14 @@ worker_arm_ms(struct worker *w, uint64_t ms)
 
 	timer_arm(&c->timers, &w->timer, c->now_us + ms * 1000);
 }
+
+void
+worker_arm_health(struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+	struct core *c = w->app->core;
+
+	if ((conf->probe_path || conf->probe_argv) && !w->serving.is_checking &&
+	    !timer_is_armed(&w->probe))
+		timer_arm(&c->timers, &w->probe, c->now_us + conf->probe_interval_ms * 1000);
+}

@@ -228,5 +228,7 @@ bool worker_awaits_peers(const struct worker *w);
 const char *worker_find_decoy(const struct worker *w, const char *address);
 /* Sets the deadline of the present state, which worker_on_timer() handles. */
 void worker_arm_ms(struct worker *w, uint64_t ms);
+/* Sets the time of the next health check, if the app has one and none is scheduled or under way. */
+void worker_arm_health(struct worker *w);
 
 #endif

@@ -8,7 +8,7 @@
  */
 #include "broodd/core/slots/scaling.h"
 
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
@@ -38,7 +38,7 @@ scaling_on_queues(struct app *a, const struct queue_sample *items, size_t len)
 	for (const struct queue_sample *q = items; q < items + len; q++) {
 		/* A hung worker's queue says little about the load. */
 		bool is_stuck =
-		    q->len > 0 && progress_pace(app_find_reader(a, q->slot, q->seat)) == PACE_HUNG;
+		    q->len > 0 && pace_of(app_find_reader(a, q->slot, q->seat)) == PACE_HUNG;
 
 		full += (is_stuck ? 1 : q->len) * app_count_slots_at(a, q->slot, q->seat);
 	}

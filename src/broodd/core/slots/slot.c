@@ -11,7 +11,7 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/ownport.h"
@@ -326,7 +326,7 @@ slot_on_waiting(struct slot *s, unsigned seat)
 	    a->core->now_us < s->early_us)
 		return;
 	for (unsigned i = 0; i < a->slots_len; i++)
-		others |= progress_pace(a->slots[i]->current) != PACE_HUNG && !a->slots[i]->early;
+		others |= pace_of(a->slots[i]->current) != PACE_HUNG && !a->slots[i]->early;
 	if (!others)
 		return;
 	s->early_us = s->timer.due_us;

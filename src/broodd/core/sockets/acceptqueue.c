@@ -162,9 +162,9 @@ help_seat(struct app *a, const struct queue_sample *q, enum pace best)
 	if ((!reader || reader->has_epollset) && has_ring(a)) {
 		kick(a, q->slot, q->seat, looks - 1);
 	} else if (is_stalled && reader->generation->moves_queues) {
-		if (progress_pace(reader) < best && may_move(a, q) && !health_holds_queue(reader))
+		if (pace_of(reader) < best && may_move(a, q) && !health_holds_queue(reader))
 			return reader;
-	} else if (is_left && progress_pace(reader) < best && may_move(a, q) &&
+	} else if (is_left && pace_of(reader) < best && may_move(a, q) &&
 	           (looks == 2 || looks % REDISTRIBUTE_LOOKS == 0)) {
 		redistribute(a, q->slot, q->seat);
 	} else if (s && !reader) {
@@ -179,7 +179,7 @@ help_seat(struct app *a, const struct queue_sample *q, enum pace best)
 static void
 help_seats(struct app *a, const struct queue_sample *items, size_t len)
 {
-	enum pace best = progress_best_pace(a);
+	enum pace best = pace_best(a);
 	const struct worker *first = NULL;
 
 	for (size_t i = 0; i < len; i++) {

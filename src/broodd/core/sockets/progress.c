@@ -4,8 +4,6 @@
  */
 #include "broodd/core/sockets/progress.h"
 
-#include <limits.h>
-
 #include "broodd/core/life/health.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/stall.h"
@@ -15,38 +13,6 @@
 #include "lib/util/units.h"
 
 #define TURNS_MISSED 2 /* beyond those of the waiting clients, before a worker is passed over */
-
-enum pace
-progress_pace(const struct worker *w)
-{
-	if (!worker_serves(w))
-		return PACE_HUNG;
-	if (w->state == WORKER_READY)
-		return w->serving.queue_len == 0 ? PACE_FREE : PACE_BUSY;
-	return w->serving.is_passed_over || w->serving.missed_ping ? PACE_HUNG : PACE_BUSY;
-}
-
-enum pace
-progress_best_pace(const struct app *a)
-{
-	enum pace best = PACE_HUNG;
-
-	for (unsigned i = 0; i < a->slots_len && best != PACE_FREE; i++)
-		if (progress_pace(a->slots[i]->current) > best)
-			best = progress_pace(a->slots[i]->current);
-	return best;
-}
-
-/* Under light traffic, a hung worker is not passed over for a long time. Its short queue must not
- * attract clients whenever the others are busy for a moment. If they could never be moved away, it is
- * the last choice. */
-unsigned
-progress_backlog(const struct worker *w)
-{
-	unsigned penalty = w->generation->moves_queues ? TURNS_MISSED : UINT_MAX / 2;
-
-	return w->serving.queue_len + (w->serving.stall_logged ? penalty : 0);
-}
 
 uint64_t
 progress_still_us(const struct worker *w)
@@ -112,7 +78,7 @@ static void
 sample_worker(struct worker *w, const struct queue_sample *q, uint64_t waiting)
 {
 	unsigned len_before = w->serving.queue_len;
-	enum pace pace_before = progress_pace(w);
+	enum pace pace_before = pace_of(w);
 
 	w->serving.queue_len = q->len;
 	if (len_before == 0 || q->accepted > 0 || q->was_moved)
@@ -120,7 +86,7 @@ sample_worker(struct worker *w, const struct queue_sample *q, uint64_t waiting)
 	update_passed_over(w, q->accepted > 0, waiting);
 	if (w->state == WORKER_READY)
 		detect_stall(w, q);
-	else if (q->len != len_before || progress_pace(w) != pace_before)
+	else if (q->len != len_before || pace_of(w) != pace_before)
 		steer_touch(w->app);
 	if (q->accepted > 0)
 		stall_on_progress(w);
@@ -158,8 +124,11 @@ progress_on_queues(struct app *a, const struct queue_sample *items, size_t len)
 }
 
 void
-progress_on_response(struct worker *w)
+progress_on_blocked(struct worker *w, bool is_blocked)
 {
-	stall_on_progress(w);
-	w->serving.responded_us = w->app->core->now_us;
+	if (!is_blocked && w->serving.blocked_us == 0) {
+		w->serving.responded_us = w->app->core->now_us;
+		stall_on_progress(w);
+	}
+	stall_on_blocked(w, is_blocked);
 }

@@ -16,24 +16,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broodd/core/model/pace.h"
+
 struct app;
 struct queue_sample;
 struct worker;
 
-/* How soon a worker would accept one more client, from worst to best. */
-enum pace {
-	PACE_HUNG, /* the others have passed it over, it answers no ping, or it is not serving */
-	PACE_BUSY,
-	PACE_FREE, /* it is ready, and its queue is empty */
-};
-
-/* w may be NULL. */
-enum pace progress_pace(const struct worker *w);
-/* Returns the pace of the app's best worker. Workers of that pace receive the queues that are moved,
- * unless it is PACE_HUNG. */
-enum pace progress_best_pace(const struct app *a);
-/* Ranks busy workers for new connections; lower is better. The unit is waiting clients. */
-unsigned progress_backlog(const struct worker *w);
 /* Returns for how long the worker's queue has stood still, or 0 if it is empty. */
 uint64_t progress_still_us(const struct worker *w);
 /* Returns true if w, which may be NULL, is shown as stalled and does not count as ready. */
@@ -41,7 +29,7 @@ bool progress_is_overdue(const struct worker *w, uint64_t now_us);
 
 /* EVENT_QUEUES, for an app whose workers have queues of their own. */
 void progress_on_queues(struct app *a, const struct queue_sample *items, size_t len);
-/* EVENT_BLOCKED says that the worker's event loop is running. */
-void progress_on_response(struct worker *w);
+/* EVENT_BLOCKED. A report that the event loop is running counts as a response. */
+void progress_on_blocked(struct worker *w, bool is_blocked);
 
 #endif

@@ -25,7 +25,7 @@
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
-#include "broodd/core/sockets/progress.h"
+#include "broodd/core/model/pace.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/slots/slot.h"
 
@@ -193,7 +193,7 @@ find_stand_in(const struct slot *s)
 {
 	const struct worker *w = find_delayed(s);
 
-	return w && worker_queue_len(w) > 0 && progress_best_pace(s->app) != PACE_HUNG ? NULL : w;
+	return w && worker_queue_len(w) > 0 && pace_best(s->app) != PACE_HUNG ? NULL : w;
 }
 
 /* Adds the seats of workers in this state. early_too: also of workers that were started early, only for what waited at
@@ -221,11 +221,11 @@ add_shortest(struct steer_table *t, const struct app *a)
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (progress_pace(w) == PACE_HUNG || progress_backlog(w) > least)
+		if (pace_of(w) == PACE_HUNG || pace_backlog(w) > least)
 			continue;
-		if (progress_backlog(w) < least)
+		if (pace_backlog(w) < least)
 			t->len = 0;
-		least = progress_backlog(w);
+		least = pace_backlog(w);
 		add(t, worker_home(w), w->seat, false);
 	}
 }
