@@ -11,7 +11,6 @@
 #include "broodd/core/model/pace.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/sockets/pair.h"
 
 #define BUSY_PERCENT 80
 #define CALM_PERCENT 50
@@ -38,9 +37,9 @@ scaling_on_queues(struct app *a, const struct queue_sample *items, size_t len)
 	for (const struct queue_sample *q = items; q < items + len; q++) {
 		/* A hung worker's queue says little about the load. */
 		bool is_stuck =
-		    q->len > 0 && pace_of(app_find_reader(a, q->slot, q->seat)) == PACE_HUNG;
+		    q->slot < a->slots_len && pace_of(a->slots[q->slot]->current) == PACE_HUNG;
 
-		full += (is_stuck ? 1 : q->len) * app_count_slots_at(a, q->slot, q->seat);
+		full += (is_stuck ? q->len > 0 : q->len) * app_count_slots_at(a, q->slot, q->seat);
 	}
 	a->scaling.looks++;
 	a->scaling.full += serving > 0 && full >= serving;
