@@ -128,8 +128,9 @@ explain_failure(struct inspection *in, const char *tool, const char *errors)
 	str_addf(&in->note, "%s failed: %.*s", tool, (int)strcspn(errors, "\n"), errors);
 	(void)procfs_read(PROCFS_ROOT, "sys/kernel/yama/ptrace_scope", scope, sizeof(scope));
 	if (scope[0] == '3')
-		str_add(&in->note, "; kernel.yama.ptrace_scope = 3 forbids all tracing: lower it in "
-		                   "/etc/sysctl.d, and reboot");
+		str_add(&in->note,
+		    "; kernel.yama.ptrace_scope = 3 forbids all tracing: lower it in "
+		    "/etc/sysctl.d, and reboot");
 	else if (scope[0] > '0' && !cred_has_capability(PROCFS_SELF, CAP_SYS_PTRACE))
 		str_addf(&in->note,
 		    "; Yama restricts tracing: run %s on pid %d with sudo, or allow it with "

@@ -160,12 +160,14 @@ int
 httpd_check(const struct conf *conf, struct err *e)
 {
 	struct str path = {0};
-	bool is_missing = conf->http.listen && access(launch_libexec("brood-httpd", &path), F_OK) < 0 &&
+	bool is_missing = conf->http.listen &&
+	                  access(launch_libexec("brood-httpd", &path), F_OK) < 0 &&
 	                  errno == ENOENT && !str_failed(&path);
 
 	str_free(&path);
 	if (is_missing)
-		return err_set(e, -EINVAL, "[http]: brood-httpd was not found: " LIBEXEC_NEEDS_LLHTTP);
+		return err_set(
+		    e, -EINVAL, "[http]: brood-httpd was not found: " LIBEXEC_NEEDS_LLHTTP);
 	return 0;
 }
 

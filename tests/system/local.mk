@@ -67,6 +67,7 @@ long_system_tests = \
 	tests/system/325-log-streams.bats \
 	tests/system/326-translations.bats \
 	tests/system/121-probe.bats \
+	tests/system/302-unsteered.bats \
 	tests/system/076-faults-w.bats \
 	tests/system/020-notify.bats \
 	tests/system/215-unix-servers.bats \

@@ -13,6 +13,7 @@
  *
  * A worker cannot be cut off from a UNIX socket, which all workers share. It is quiet at a moment
  * when it holds no connection, and is frozen from that moment until it has its stop signal.
+ * Without steering, the same goes for TCP, at a moment when no request is in flight.
  */
 #include "broodd/balance/draining.h"
 
@@ -47,6 +48,7 @@
 #define BUSY_US        (1000 * 1000) /* then idle connections are closed even if others are busy */
 #define CALM_US        (250 * 1000) /* so long connections are spared until a calm moment */
 #define RESUME_US      (1000 * 1000) /* by then, a thread that is still runnable is busy */
+#define FAMILY_MAX     64 /* descendants that are checked for a signal handler */
 #define COST_FACTOR    10 /* looks may take a tenth of the time */
 
 /* Handshakes that were under way at a listener when a worker began to leave. */
@@ -77,6 +79,7 @@ struct watch {
 	uint64_t quiet_us; /* when the worker was first found quiet; 0 = not yet */
 	struct wrapped wrapped;
 	int unix_fds[CONF_LISTENERS_MAX];
+	bool watches_tcp;
 	bool has_handler; /* the stop signal may not end the program at once */
 };
 
@@ -400,8 +403,8 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 	struct freeze frozen = {0};
 	int busy = 0;
 
-	/* TCP clients reach it again only if a later operation has put its socket back into service. */
-	if (!pair_is_served(w))
+	/* Steered clients reach it again only if a later operation has put its socket back into service. */
+	if (!w->generation->plan.lacks_steering && !pair_is_served(w))
 		ports_len = 0;
 	if (last.unix_len + ports_len > 0 && !x->has_handler) {
 		/* A worker that has not stopped yet may still complete an accept(2) that it is in. */
@@ -429,7 +432,7 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 	int busy;
 
 	for (size_t i = 0; i < la->listeners_len; i++)
-		if (is_tcp(la->listeners[i]) && w->generation->plan.addressable)
+		if (is_tcp(la->listeners[i]) && x->watches_tcp)
 			ports[len++] = la->listeners[i]->port;
 	select_unix_listeners(x, la);
 	if (len + x->quiet.unix_len == 0) {
@@ -449,6 +452,32 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
 }
 
+/* A server that handles the signal may run below a shell that does not. */
+static bool
+has_handler_below(pid_t pid, int signal)
+{
+	pid_t pids[FAMILY_MAX];
+	int len = proc_descendants(pid, pids, FAMILY_MAX);
+
+	for (int i = 0; i < len; i++)
+		if (proc_has_handler(pids[i], signal))
+			return true;
+	return false;
+}
+
+/* On a shared socket, a worker keeps accepting until its signal, and a busy one may never be quiet. So
+ * the master waits only for a program that the signal would kill at once, unless drain = quiet. */
+static bool
+should_watch_tcp(const struct watch *x, const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	if (!g->plan.lacks_steering)
+		return g->plan.addressable;
+	return g->conf->drain == DRAIN_QUIET ||
+	       (!x->has_handler && !has_handler_below(w->pid, g->conf->stop_signal));
+}
+
 static void
 begin_quiet(struct watch *x, const struct worker *w)
 {
@@ -456,7 +485,8 @@ begin_quiet(struct watch *x, const struct worker *w)
 
 	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
 	x->has_handler = !proc_has_default_action(w->pid, la->app->stop_signal);
-	if (la->wraps_node || la->is_node_primary)
+	x->watches_tcp = should_watch_tcp(x, w);
+	if ((la->wraps_node || la->is_node_primary) && (x->watches_tcp || la->plan.has_unix_socket))
 		wrapped_drain(&x->wrapped, w->pid);
 }
 

@@ -84,6 +84,12 @@ search_tree(struct search *s, pid_t root)
 	return r;
 }
 
+int
+sockusers_in_worker(pid_t worker, ino_t inode)
+{
+	return search_tree(&(struct search){.inode = inode}, worker);
+}
+
 static int
 search_all(struct loop *l, struct search *s, pid_t worker)
 {

@@ -12,5 +12,7 @@ struct loop;
  * that inode, starting at descriptor *number of process *pid. Returns 1 and updates both if it is
  * found, 0 if no process has it, or a negative errno if that is not certain. */
 int sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number);
+/* Searches only the worker and its descendants, once. Returns as sockusers_find() does. */
+int sockusers_in_worker(pid_t worker, ino_t inode);
 
 #endif

@@ -54,11 +54,22 @@ is_steered(const struct launch *la)
 	return steered || la->may_steer;
 }
 
+static bool
+lacks_steering(const struct launch *la)
+{
+	bool has_tcp = la->plan.picks_addresses && la->app->listen_len == 0;
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		has_tcp |= la->listeners[i]->kind == LISTEN_TCP;
+	return has_tcp && !la->plan.addressable && socket_plan_wants_steering(la->app);
+}
+
 void
 launch_resolve_plan(struct launch *la)
 {
 	la->context.can_steer = is_steered(la);
 	la->plan = socket_plan_resolve(la->app, &la->context);
+	la->plan.lacks_steering = lacks_steering(la);
 	if (la->binds_listeners && la->plan.intercepted)
 		la->plan.listen_fds = false;
 	for (size_t i = 0; i < la->app->listen_len; i++)

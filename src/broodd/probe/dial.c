@@ -41,6 +41,7 @@ struct dial {
 	dial_fn fn; /* NULL after dial_close() */
 	void *arg;
 	bool connected, answered, over;
+	bool is_held; /* the request waits for dial_send() */
 	char *path; /* NULL: no request is sent */
 	char *request; /* NULL except while it is sent */
 	size_t sent;
@@ -104,7 +105,7 @@ dial_close(struct dial *d)
 	d->fn = NULL;
 	if (!d->connected) {
 		end(d, false);
-	} else if (!d->path) {
+	} else if (!d->path || d->is_held) {
 		end(d, false);
 	} else if (!d->answered) {
 		end(d, true);
@@ -215,13 +216,27 @@ listen_for(struct dial *d, int events)
 		tell(d, DIAL_FAILED, r);
 }
 
+int
+dial_fd(const struct dial *d)
+{
+	return d->fd;
+}
+
+void
+dial_send(struct dial *d, uint64_t timeout_ms)
+{
+	d->is_held = false;
+	dial_set_timeout(d, timeout_ms);
+	(void)uv_poll_start(&d->poll, UV_WRITABLE, on_ready); /* otherwise it times out */
+}
+
 static int
 connect_to(const struct listener *ls, unsigned slot, unsigned seat)
 {
 	unsigned index;
 
 	if (ls->shape != LISTENER_STEERED)
-		return -EOPNOTSUPP;
+		return steer_connect(listener_fd(ls, slot, seat), STEER_RAW + slot);
 	index = listener_index(ls, slot, seat);
 	if (index == LISTENER_NOWHERE)
 		return -EAGAIN;
@@ -289,8 +304,8 @@ go_on(struct dial *d)
 		 * nobody else meanwhile. */
 		if (!d->path)
 			(void)shutdown(d->fd, SHUT_WR);
-		listen_for(d, d->request ? UV_WRITABLE : UV_READABLE);
-	} else if (d->request) {
+		listen_for(d, d->request && !d->is_held ? UV_WRITABLE : UV_READABLE);
+	} else if (d->request && !d->is_held) {
 		if (!send_request(d))
 			return;
 		mem_free(d->request);
@@ -327,6 +342,7 @@ dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat
 		return -ENOMEM;
 	d->fn = fn;
 	d->arg = arg;
+	d->is_held = ls->shape != LISTENER_STEERED;
 	d->path = path ? mem_strdup(path) : NULL;
 	d->fd = path && !d->path ? -ENOMEM : connect_to(ls, slot, seat);
 	r = d->fd < 0 ? d->fd : uv_poll_init(uv, &d->poll, d->fd);
@@ -344,7 +360,7 @@ dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat
 		end(d, false);
 		return r;
 	}
-	if (timeout_ms > 0)
+	if (timeout_ms > 0 && !d->is_held)
 		dial_set_timeout(d, timeout_ms);
 	*ret = d;
 	return 0;

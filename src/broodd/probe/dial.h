@@ -32,10 +32,16 @@ typedef void (*dial_fn)(void *arg, enum dial_step step, const char *line, size_t
  * DIAL_FAILED with -ETIMEDOUT.
  *
  * Calls fn later, never before dial_open() returns: DIAL_CONNECTED at most once, and then one of
- * the other steps at most once. Returns 0, -EOPNOTSUPP if the listener is not steered, so that a
- * single seat has no address, or another negative errno, also from steer_connect(). */
+ * the other steps at most once. Returns 0 or a negative errno, also from steer_connect().
+ *
+ * If the listener is not steered, any worker may accept the connection, so the request and its timeout
+ * wait for dial_send(). */
 int dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat,
     const char *path, uint64_t timeout_ms, dial_fn fn, void *arg, struct dial **ret);
+/* Returns the connection's descriptor, which d still owns. */
+int dial_fd(const struct dial *d);
+/* Sends the request that dial_open() held back. Call this after DIAL_CONNECTED. */
+void dial_send(struct dial *d, uint64_t timeout_ms);
 /* Restarts the timeout of a request that has not been answered yet. */
 void dial_set_timeout(struct dial *d, uint64_t timeout_ms);
 /* Ends the connection; fn is not called any more. The owner must call this in all cases, also after

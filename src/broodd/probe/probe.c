@@ -21,6 +21,9 @@
  * While the probe's connection waits in the queue, queues.c does not count it as a client's.
  *
  * Where a connection proves nothing or may do harm, PROBE_ACCEPT looks at the processes of the worker.
+ *
+ * Without steering, PROBE_HTTP connects to the shared socket until the right worker accepts, and only then
+ * sends its request. So an old worker can neither pass nor fail the check of a new one.
  */
 #include "broodd/probe/probe.h"
 
@@ -34,6 +37,7 @@
 #include "broodd/balance/activity.h"
 #include "broodd/balance/balance.h"
 #include "broodd/dispatch/deliver.h"
+#include "broodd/intercept/sockusers.h"
 #include "broodd/probe/dial.h"
 #include "broodd/probe/program.h"
 #include "broodd/balance/queues.h"
@@ -52,6 +56,7 @@
 #include "broodd/worker/offer.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/eventloop.h"
+#include "lib/reuseport/conns.h"
 #include "lib/reuseport/queue.h"
 
 #define LOOK_STALLED_MS  16 /* first pause between looks at a stalled worker's queue */
@@ -87,6 +92,8 @@ struct probe {
 	/* The app in whose queue the connection is counted as the master's own, or "". The worker may
 	 * be gone by the time the count is decremented. */
 	char counted_in[49];
+	const struct listener *shared; /* of this attempt, if it is not steered; only compared */
+	bool is_unclaimed; /* it is not known yet which worker has accepted there */
 	bool seen; /* the connection was seen in the queue */
 	bool taken; /* a worker has accepted the connection */
 	bool was_moved; /* the queue was moved during a health check */
@@ -168,7 +175,7 @@ leave_queue(struct probe *p)
 {
 	const struct worker *w = core_find_worker(p->l->core, p->worker);
 
-	if (w && p->dial && p->connected_us && !p->taken && !p->delivery.by_channel)
+	if (w && p->dial && p->connected_us && !p->taken && !p->delivery.by_channel && !p->shared)
 		queues_leave(p->l, w->app->name, p->delivery.slot, p->delivery.seat);
 }
 
@@ -183,6 +190,8 @@ hang_up(struct probe *p)
 	program_close(p->program);
 	p->dial = NULL;
 	p->program = NULL;
+	p->shared = NULL;
+	p->is_unclaimed = false;
 	activity_resume(p->paused);
 	p->paused = NULL;
 }
@@ -405,6 +414,82 @@ look(struct probe *p)
 	wait(p, p->empty ? LOOK_TWICE_MS : next_look_ms(p, aim.worker), look);
 }
 
+/* --- a shared socket ------------------------------------------------------------------------ */
+
+static bool
+has_event_loop_at(const struct worker *w, const struct listener *ls)
+{
+	struct stat st;
+
+	return fstat(listener_fd(ls, worker_home(w), w->seat), &st) == 0 &&
+	       eventloop_awaits(w->pid, st.st_ino) == 1;
+}
+
+/* Returns the first TCP listener that the worker may be using by now, or NULL. */
+static const struct listener *
+find_shared(const struct probe *p, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct proc *proc = procs_find(p->l, p->worker);
+
+	for (size_t i = 0; proc && i < la->listeners_len; i++) {
+		const struct listener *ls = la->listeners[i];
+
+		if (ls->kind != LISTEN_TCP)
+			continue;
+		if (ports_find(proc, ls))
+			return ls;
+		if (launch_is_given(la, i) && (ls != la->offer || has_event_loop_at(w, ls)))
+			return ls;
+	}
+	return NULL;
+}
+
+/* Connects again soon. This is no failure of the worker, so it is neither reported nor backed off. */
+static void
+redial_shared(struct probe *p)
+{
+	hang_up(p);
+	wait(p, RETRY_ACCEPT_MS, dial);
+}
+
+static void
+send_request(struct probe *p)
+{
+	p->is_unclaimed = false;
+	dial_send(p->dial, p->timeout_ms);
+	if (p->said[0] != '\0')
+		return;
+	/* From now on, the core does not assume that the worker is ready. */
+	(void)snprintf(p->said, sizeof(p->said), "no answer yet");
+	report_reason(p);
+}
+
+static void
+identify_acceptor(struct probe *p)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+	ino_t inode;
+	int r = 0;
+
+	if (w && find_shared(p, w) == p->shared) {
+		if (!conns_peer_inode(dial_fd(p->dial), &inode)) {
+			r = conns_available();
+		} else if (inode != 0) {
+			r = sockusers_in_worker(w->pid, inode);
+		} else {
+			wait(p, next_look_ms(p, w), identify_acceptor);
+			return;
+		}
+	}
+	if (r == 1)
+		send_request(p);
+	else if (r < 0 && w->startup.probe_error[0] == '\0')
+		finish(p, false, true, "cannot tell which worker accepts on the shared socket");
+	else
+		redial_shared(p);
+}
+
 /* --- the answer ----------------------------------------------------------------------------- */
 
 /* Returns the status of a status line, 503 for "HTTP/1.1 503 Service Unavailable", and where the
@@ -516,6 +601,8 @@ on_connected(struct probe *p)
 	p->connected_us = clock_now_us();
 	if (p->kind == PROBE_ACCEPT)
 		look(p);
+	if (p->is_unclaimed)
+		wait(p, p->look_ms, identify_acceptor);
 	if (!p->delivery.by_channel)
 		return;
 	r = take_aim(p, &aim) ? deliver_now(p->l, aim.worker, aim.listener, &p->delivery) : -ESRCH;
@@ -546,6 +633,10 @@ on_dial(void *arg, enum dial_step step, const char *line, size_t len, int error)
 	struct probe *p = arg;
 	char what[WHAT_MAX];
 
+	if (p->is_unclaimed && step != DIAL_CONNECTED) {
+		redial_shared(p);
+		return;
+	}
 	p->taken = step == DIAL_ANSWERED || (step == DIAL_FAILED && error != -ETIMEDOUT);
 	p->was_moved = step != DIAL_CONNECTED && has_lost_queue(p);
 	/* Another worker may have answered, so `brood probe` asks again. */
@@ -590,6 +681,15 @@ dial_worker(struct probe *p, const struct aim *aim)
 		p->delivery = deliver_to(w);
 	return dial_open(&p->l->uv, aim->listener, p->delivery.slot, p->delivery.seat, path,
 	    !path ? 0 : p->fn ? time_left_ms(p) : p->timeout_ms, on_dial, p, &p->dial);
+}
+
+static void
+dial_shared(struct probe *p, struct aim *aim)
+{
+	p->shared = aim->listener = find_shared(p, aim->worker);
+	p->is_unclaimed = p->shared != NULL;
+	if (!p->shared || dial_worker(p, aim) < 0)
+		wait(p, LOOK_SHORT_MS, dial);
 }
 
 /* The master could not connect, or not start a program: it lacks descriptors, ports or processes, or
@@ -769,6 +869,10 @@ dial(struct probe *p)
 		p->dialled_us = clock_now_us();
 		p->look_ms = 1;
 		watch(p);
+		return;
+	}
+	if (p->kind == PROBE_HTTP && !aim.listener && aim.worker->generation->plan.lacks_steering) {
+		dial_shared(p, &aim);
 		return;
 	}
 	if (awaits_port(p, &aim)) {

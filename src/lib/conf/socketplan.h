@@ -58,6 +58,8 @@ struct socket_plan {
 
 	/* The master can reach one given worker, and can steer new connections away from it. */
 	bool addressable;
+	/* The app asks for steering, which this system cannot do, so its workers share each TCP socket. */
+	bool lacks_steering;
 	bool has_unix_socket; /* `listen` names one, and no worker can be steered away from that */
 
 	/* Startup settings of a worker */

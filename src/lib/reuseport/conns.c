@@ -311,6 +311,36 @@ find_local_peer(const struct inet_diag_msg *msg, struct inet_diag_msg *ret)
 	return ret->idiag_state != STATE_LISTEN;
 }
 
+/* Copies the address in the format of inet_diag, and returns the port. */
+static in_port_t
+split_address(const union address *a, void *ret)
+{
+	if (a->any.sa_family == AF_INET) {
+		memcpy(ret, &a->v4.sin_addr, sizeof(a->v4.sin_addr));
+		return a->v4.sin_port;
+	}
+	memcpy(ret, &a->v6.sin6_addr, sizeof(a->v6.sin6_addr));
+	return a->v6.sin6_port;
+}
+
+bool
+conns_peer_inode(int fd, ino_t *ret)
+{
+	union address local = {0}, remote = {0};
+	socklen_t len = sizeof(local);
+	struct inet_diag_msg own = {0}, peer;
+
+	if (getsockname(fd, &local.any, &len) < 0 || getpeername(fd, &remote.any, &len) < 0)
+		return false;
+	own.idiag_family = (uint8_t)local.any.sa_family;
+	own.id.idiag_sport = split_address(&local, own.id.idiag_src);
+	own.id.idiag_dport = split_address(&remote, own.id.idiag_dst);
+	if (!find_local_peer(&own, &peer))
+		return false;
+	*ret = peer.idiag_inode;
+	return true;
+}
+
 /* The client's FIN counts as an unread byte. A socket that was closed has no inode. */
 static bool
 is_queued_client(const struct inet_diag_msg *msg, enum clients which)

@@ -7,7 +7,7 @@
  *   delay      it was serving              lets it accept  no peer needs it   (1)
  *   cut        it is steered, and no other steers clients  its accept queue   stop_timeout / 2
  *              worker takes its queue      away from it    is empty
- *   quiet      it was cut or has a UNIX    watches its     no request is in   stop_timeout / 2 (3)
+ *   quiet      it was cut or shares a      watches its     no request is in   stop_timeout / 2 (3)
  *              socket, and (2)             connections     flight
  *   asked      it uses its channel, or     asks it to      it acknowledges    CORE_DRAIN_ACK_MS
  *              stops_accepting (4)         drain
@@ -306,13 +306,14 @@ can_hand_off_queue(const struct worker *w)
 static void
 step_cut(struct worker *w)
 {
+	const struct socket_plan *plan = &w->generation->plan;
 	bool has_heirs = w->has_epollset ? epollset_has_other(w)
 	                                 : pair_has_successor(w) || can_hand_off_queue(w);
 
 	steer_touch(w->app);
 	if (w->has_epollset && (has_heirs || !worker_is_steered(w)))
 		action_push_worker(w, ACTION_EPOLLSET_CUT);
-	if (has_heirs || !(worker_is_steered(w) || w->generation->plan.has_unix_socket)) {
+	if (has_heirs || !(worker_is_steered(w) || plan->has_unix_socket || plan->lacks_steering)) {
 		step_ask(w);
 		return;
 	}

@@ -423,6 +423,14 @@ fail_late(struct worker *w, enum gap gap)
 	ready_fail(w, CAUSE_READY_TIMEOUT, text);
 }
 
+/* Without steering, other workers may accept every check. One that does arrive sets probe_error. */
+static bool
+is_out_of_reach(const struct worker *w)
+{
+	return w->generation->plan.lacks_steering && testplan_probe(w) == PROBE_HTTP &&
+	       w->startup.probe_error[0] == '\0';
+}
+
 /* ready_timeout is over. */
 static void
 time_out(struct worker *w)
@@ -443,6 +451,10 @@ time_out(struct worker *w)
 		ready_recall(w);
 		if (w->state == WORKER_STARTING && !timer_is_armed(&w->timer))
 			fail_late(w, gap);
+	} else if (gap == GAP_CHECK && is_out_of_reach(w)) {
+		note_worker(w, NOTE_READY_ASSUMED, true,
+		    "cannot be probed (no check reached it on the shared socket); assuming it is ready");
+		become_ready(w);
 	} else if (gap != GAP_ADDRESS && conf->ready_assumed) {
 		units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
 		note_worker(w, NOTE_READY_ASSUMED, false,
