@@ -229,7 +229,7 @@ END
 	run -0 ctl status
 	[ "$(events_of drained)" = 0 ]
 	[ "$(get /healthz)" = ok ]
-	kill -HUP "$master"
+	kill -TERM "$master"
 	retry_until 20 ended "$master"
 }
 
