@@ -208,7 +208,7 @@ setup() {
 }
 
 @test "readiness that cannot be tested there is told, and does not hold up the start" {
-	web_conf "ready = http:/healthz
+	web_conf "ready = tcp
 probe = http:/healthz"
 	BROOD_STEER_SWAP=no start_master
 	retry_until 20 all_ready
