@@ -271,6 +271,17 @@ START_TEST(events_and_deaths_come_back)
 }
 END_TEST
 
+START_TEST(an_older_masters_exit_record_keeps_its_stack)
+{
+	json_t *saved = json_pack("{s:[{s:s, s:i, s:s}]}", "deaths", "app", "web", "slot", 1,
+	    "last_words", "Blocked in spin (app.js:3):\n");
+
+	snapshot_json_load_journal(saved, f.journal);
+	json_decref(saved);
+	ck_assert(journal_obituary(f.journal, "web", 1, 0)->has_stack);
+}
+END_TEST
+
 START_TEST(events_keep_their_numbers_though_older_ones_are_forgotten)
 {
 	struct journal_event event = {.level = 'i', .slot = -1, .text = "hello"};
@@ -361,6 +372,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, task_of_an_older_master_starts_over);
 	tcase_add_test(tc, wrong_facts_are_refused);
 	tcase_add_test(tc, events_and_deaths_come_back);
+	tcase_add_test(tc, an_older_masters_exit_record_keeps_its_stack);
 	tcase_add_test(tc, events_keep_their_numbers_though_older_ones_are_forgotten);
 	tcase_add_test(tc, counters_go_on);
 	tcase_add_test(tc, bytes_and_descriptors_are_found);
