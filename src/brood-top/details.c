@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "lib/client/diagnosis.h"
+#include "lib/client/findings.h"
+#include "lib/client/lasterror.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/format/releasename.h"
@@ -21,14 +23,10 @@
 static json_t *
 ask_about(const struct top_row *row, const char *method, json_t *lines)
 {
-	struct failure ignored = {0};
-	json_t *result = client_call(row->client, method,
+	return client_call(row->client, method,
 	    json_pack("{s:s, s:o*, s:o*}", "app", row->app, "slot",
 	        row->slot >= 0 ? json_integer(row->slot) : NULL, "lines", lines),
-	    clock_now_us() + ANSWER_US, &ignored);
-
-	failure_done(&ignored);
-	return result;
+	    clock_now_us() + ANSWER_US, NULL);
 }
 
 static bool
@@ -92,14 +90,9 @@ add_cause(struct str *out, const struct top_row *row, const json_t *why)
 	const json_t *worker = json_object_get(slot, "worker");
 	const char *state = overview_slot_label(row->status, slot);
 	const char *reason = text_of(overview_is_stalled(worker) ? worker : slot, "reason");
-	const struct diagnosis d = {.app = row->status,
-	    .why = why,
-	    .client = row->client,
-	    .deadline_us = clock_now_us() + ANSWER_US,
-	    .shows_slots = true};
 	size_t i;
 
-	diagnosis_add_findings(out, &d);
+	diagnosis_add_findings(out, row->status, why, true);
 	if (slot && strcmp(state, "ready") != 0)
 		str_addf(out, "%s.%lld %s%s%s\n", row->app, (long long)number_of(slot, "slot"),
 		    state, *reason ? ": " : "", reason);
@@ -122,6 +115,10 @@ top_details_take(struct top_details *d, const struct top_row *row)
 	if (!row)
 		return;
 	why = ask_about(row, "why", NULL);
+	findings_drop_stale_figures(json_object_get(why, "slots"));
+	if (findings_has(row->status, "http_errors"))
+		(void)json_object_set_new(why, "details",
+		    lasterror_read_log(row->client, row->app, clock_now_us() + ANSWER_US));
 	add_cause(&d->cause, row, why);
 	json_decref(why);
 	add_release(&d->cause, row->status);

@@ -109,10 +109,9 @@ cli_print_app(const struct cli *cli, const json_t *app)
 static void
 print_summary(const struct cli *cli, struct target *t, const char *app, const json_t *plan)
 {
-	struct failure ignored = {0}; /* the operation has succeeded, even if this fails */
+	/* The operation has succeeded, even if this fails. */
 	json_t *status = client_call(t->instance.client, "status",
-	    json_pack("{s:s*, s:b}", "app", app, "brief", 1), clock_now_us() + QUERY_MS * 1000,
-	    &ignored);
+	    json_pack("{s:s*, s:b}", "app", app, "brief", 1), clock_now_us() + QUERY_MS * 1000, NULL);
 	const json_t *a;
 	size_t i;
 
@@ -122,15 +121,13 @@ print_summary(const struct cli *cli, struct target *t, const char *app, const js
 			cli_print_app(cli, a);
 	}
 	json_decref(status);
-	failure_done(&ignored);
 }
 
 static void
 print_releases(const struct cli *cli, struct target *t, const char *app)
 {
-	struct failure ignored = {0};
 	json_t *status = client_call(t->instance.client, "status", json_pack("{s:s*}", "app", app),
-	    clock_now_us() + QUERY_MS * 1000, &ignored);
+	    clock_now_us() + QUERY_MS * 1000, NULL);
 	const json_t *a;
 	size_t i;
 
@@ -142,7 +139,6 @@ print_releases(const struct cli *cli, struct target *t, const char *app)
 			    text_of(a, "release"), (long long)number_of(a, "generation"));
 	}
 	json_decref(status);
-	failure_done(&ignored);
 }
 
 static void
@@ -168,13 +164,11 @@ add_label(struct failure *f, const char *label)
 static bool
 has_app(struct target *t, const char *app)
 {
-	struct failure ignored = {0};
 	json_t *status = client_call(t->instance.client, "status", json_pack("{s:b}", "brief", 1),
-	    clock_now_us() + QUERY_MS * 1000, &ignored);
+	    clock_now_us() + QUERY_MS * 1000, NULL);
 	bool has = !status || target_find_app(status, app, NULL);
 
 	json_decref(status);
-	failure_done(&ignored);
 	return has;
 }
 

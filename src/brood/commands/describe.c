@@ -150,8 +150,9 @@ print_metrics(const struct cli *cli, const json_t *metrics)
 static void
 print_log_file(const struct cli *cli, struct target *t, const json_t *app)
 {
-	json_t *logs = explain_query_optional(
-	    cli, t, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
+	json_t *logs = client_call(t->instance.client, "logs",
+	    json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0),
+	    cli_deadline_us(cli, EXPLAIN_QUERY_MS), NULL);
 	const json_t *files = json_object_get(logs, "files"), *first = json_array_get(files, 0);
 	const json_t *last = json_array_get(files, json_array_size(files) - 1);
 	const char *log = text_of(json_object_get(app, "config"), "log");
@@ -170,8 +171,9 @@ static void
 print_settings(const struct cli *cli, struct target *t, const json_t *app)
 {
 	static const char *const shown[] = {"command", "directory", "mode", NULL};
-	json_t *changed =
-	           cli->verbose ? NULL : explain_query_optional(cli, t, "config", json_object()),
+	json_t *changed = cli->verbose ? NULL
+	                               : client_call(t->instance.client, "config", json_object(),
+	                                     cli_deadline_us(cli, EXPLAIN_QUERY_MS), NULL),
 	       *value;
 	const char *key, *title = "Settings";
 	struct words keys = {0};

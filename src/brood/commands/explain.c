@@ -161,14 +161,3 @@ explain_query(const struct cli *cli, struct target *t, const char *method, int *
 		*ret_code = cli_fail_done(cli, &f);
 	return result;
 }
-
-json_t *
-explain_query_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
-{
-	struct failure ignored = {0};
-	json_t *result = client_call(
-	    t->instance.client, method, params, cli_deadline_us(cli, EXPLAIN_QUERY_MS), &ignored);
-
-	failure_done(&ignored);
-	return result;
-}

@@ -16,9 +16,6 @@ struct target;
 /* Calls method for the target's app and slot, or for the master's only app. Returns a new reference, or
  * prints the error, sets *ret_code and returns NULL. */
 json_t *explain_query(const struct cli *cli, struct target *t, const char *method, int *ret_code);
-/* Calls a method whose failure only leaves a gap. Consumes params. Returns a new reference or NULL. */
-json_t *explain_query_optional(
-    const struct cli *cli, struct target *t, const char *method, json_t *params);
 
 void explain_print_heading(const struct cli *cli, const char *text);
 

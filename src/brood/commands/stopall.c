@@ -17,12 +17,9 @@
 static void
 send_stop(const struct cli *cli, const struct instance *in, json_t *apps)
 {
-	struct failure ignored = {0};
-
 	json_decref(client_call(in->client, "stop",
 	    json_pack("{s:o, s:b, s:b}", "apps", apps, "wait", 0, "close", cli->close_ports),
-	    cli_deadline_us(cli, REQUEST_MS), &ignored));
-	failure_done(&ignored);
+	    cli_deadline_us(cli, REQUEST_MS), NULL));
 }
 
 void

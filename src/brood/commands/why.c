@@ -71,10 +71,10 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 	str_reset(&text);
 	/* A slot keeps its state while one worker replaces another, so since_ms is not their age. */
 	if (number_of(worker, "pid") > 0)
-		str_addf(&text, ", up %s, pid %lld", age_text(number_of(worker, "uptime_ms"), buf),
+		str_addf(&text, " (up %s, pid %lld", age_text(number_of(worker, "uptime_ms"), buf),
 		    (long long)number_of(worker, "pid"));
 	else
-		str_addf(&text, ", for %s", age_text(number_of(slot, "since_ms"), buf));
+		str_addf(&text, " (for %s", age_text(number_of(slot, "since_ms"), buf));
 	if (number_of(worker, "pid") > 0 && cli->verbose)
 		str_addf(&text, ", generation %lld", (long long)number_of(worker, "generation"));
 	if (cli_has_other_number(slot, worker))
@@ -86,11 +86,8 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 	if (stalls > 0 && cli->verbose)
 		str_addf(&text, ", too busy for new connections %lld time%s", (long long)stalls,
 		    stalls == 1 ? "" : "s");
-	if (text.len > 0) {
-		str_add(&line, " (");
-		term_add(&line, false, TINT_NONE, str_text(&text) + strlen(", "));
-		str_add(&line, ")");
-	}
+	str_add(&text, ")");
+	term_add(&line, false, TINT_NONE, str_text(&text));
 	if (with_reason && *reason) {
 		str_add(&line, ": ");
 		term_add(&line, false, TINT_NONE, reason);
@@ -99,7 +96,8 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 	return term_print_line(t, &line, "  ");
 }
 
-/* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */
+/* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. A program
+ * often exits after such a refusal, with a code that explains nothing. */
 static bool
 on_event(void *arg, const char *method, const json_t *params)
 {
@@ -112,18 +110,6 @@ on_event(void *arg, const char *method, const json_t *params)
 		(void)json_object_set_new(refusals, pid, json_deep_copy(params));
 	}
 	return true;
-}
-
-/* Returns an object with the event in which the master or the sandbox refused something, by the process id of the worker. A
- * program often ends then, and its exit code says nothing. The object is empty if the master does not tell. */
-static json_t *
-find_refusals(const struct cli *cli, struct target *t, const char *app)
-{
-	json_t *refusals = json_object();
-
-	client_replay(t->instance.client, "events", app, cli_deadline_us(cli, EXPLAIN_QUERY_MS),
-	    on_event, refusals);
-	return refusals;
 }
 
 /* Appends what happens next to a job, or to a slot that is waiting for something other than its worker.
@@ -281,12 +267,6 @@ print_last_stall(const struct cli *cli, const char *app, const json_t *slot)
 	return rows;
 }
 
-static bool
-has_stall(const json_t *slot)
-{
-	return json_is_object(json_object_get(slot, "last_stall"));
-}
-
 static void
 explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, const json_t *slot)
 {
@@ -328,7 +308,8 @@ print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *w
 	json_array_foreach(slots, i, slot)
 	{
 		bool in_full = json_array_size(slots) == 1 || !is_serving(slot) ||
-		               has_death(slot) || has_stall(slot);
+		               has_death(slot) ||
+		               json_is_object(json_object_get(slot, "last_stall"));
 
 		printf("%s", is_spaced || (in_full && i > 0) ? "\n" : "");
 		if (in_full)
@@ -339,27 +320,23 @@ print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *w
 	}
 }
 
+static bool
+is_unusual_exit(const json_t *o)
+{
+	static const char *const routine[] = {
+	    "exit", "reload", "rollout_failed", "schedule", "scale", "operator", "shutdown", NULL};
+
+	return !explain_is_intended(o) || !word_is(text_of(o, "cause"), routine);
+}
+
 /* Returns the exit that the user most likely wants explained, or NULL: the latest one that was not
  * routine, or else the one that left the first slot empty. */
 static const json_t *
 find_main_exit(const json_t *why)
 {
-	static const char *const routine[] = {
-	    "exit", "reload", "rollout_failed", "schedule", "scale", "operator", "shutdown", NULL};
-	const json_t *slots = json_object_get(why, "slots"), *slot, *o;
-	const json_t *found = json_object_get(why, "last_crash");
-	size_t i, k;
+	const json_t *slot = json_array_get(json_object_get(why, "slots"), 0);
+	const json_t *found = diagnosis_find_exit(why, is_unusual_exit);
 
-	json_array_foreach(slots, i, slot)
-	{
-		json_array_foreach(json_object_get(slot, "obituaries"), k, o)
-		{
-			if ((!explain_is_intended(o) || !word_is(text_of(o, "cause"), routine)) &&
-			    strcmp(text_of(o, "time"), text_of(found, "time")) > 0)
-				found = o;
-		}
-	}
-	slot = json_array_get(slots, 0);
 	return found || is_serving(slot) ? found
 	                                 : json_array_get(json_object_get(slot, "obituaries"), 0);
 }
@@ -514,16 +491,13 @@ print_diagnosis(const struct cli *cli, struct str *text)
 static void
 print_why(const struct cli *cli, struct target *t, const json_t *app, const json_t *why)
 {
-	json_t *refusals = find_refusals(cli, t, text_of(why, "app"));
-	const struct diagnosis d = {.app = app,
-	    .why = why,
-	    .client = t->instance.client,
-	    .deadline_us = cli_deadline_us(cli, EXPLAIN_QUERY_MS),
-	    .shows_slots = true};
+	json_t *refusals = json_object();
 	struct str text = {0};
 	size_t rows;
 
-	diagnosis_add_findings(&text, &d);
+	client_replay(t->instance.client, "events", text_of(why, "app"),
+	    cli_deadline_us(cli, EXPLAIN_QUERY_MS), on_event, refusals);
+	diagnosis_add_findings(&text, app, why, true);
 	rows = print_diagnosis(cli, &text);
 	rows += whydetails_print(&cli->term, why, app);
 	if (rows > 0) {
@@ -542,13 +516,9 @@ print_why(const struct cli *cli, struct target *t, const json_t *app, const json
 
 /* Prints an app's findings and details. Returns false if it has none. */
 static bool
-sum_up(const struct cli *cli, struct client *client, const json_t *app, const json_t *why)
+sum_up(const struct cli *cli, const json_t *app, const json_t *why)
 {
 	const json_t *slot = json_array_get(json_object_get(why, "slots"), 0);
-	const struct diagnosis d = {.app = app,
-	    .why = why,
-	    .client = client,
-	    .deadline_us = cli_deadline_us(cli, EXPLAIN_QUERY_MS)};
 	struct str text = {0};
 	size_t rows = 0;
 
@@ -556,7 +526,7 @@ sum_up(const struct cli *cli, struct client *client, const json_t *app, const js
 	if (slot && !overview_app_is_well(app) &&
 	    !json_array_get(json_object_get(app, "findings"), 0))
 		rows = print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
-	diagnosis_add_findings(&text, &d);
+	diagnosis_add_findings(&text, app, why, false);
 	diagnosis_add_failures(&text, why);
 	rows += print_diagnosis(cli, &text);
 	rows += whydetails_print(&cli->term, why, app);
@@ -599,7 +569,7 @@ sum_up_master(
 		if (!why)
 			return cli_fail_done(cli, &f);
 		whydetails_collect(why, in, app, sockets, cli_deadline_us(cli, EXPLAIN_QUERY_MS));
-		add_to_group(groups, app, sum_up(cli, in->client, app, why));
+		add_to_group(groups, app, sum_up(cli, app, why));
 		json_decref(why);
 	}
 	return CLI_OK;
@@ -658,8 +628,8 @@ static const json_t *
 ask_findings(const struct cli *cli, struct target *t, const char *app)
 {
 	json_decref(t->instance.status);
-	t->instance.status =
-	    explain_query_optional(cli, t, "status", json_pack("{s:s}", "app", app));
+	t->instance.status = client_call(t->instance.client, "status",
+	    json_pack("{s:s}", "app", app), cli_deadline_us(cli, EXPLAIN_QUERY_MS), NULL);
 	findings_add(&t->instance, 1);
 	return json_array_get(json_object_get(t->instance.status, "apps"), 0);
 }

@@ -5,13 +5,13 @@
 
 #include <string.h>
 
+#include "lib/client/connections.h"
 #include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/lasterror.h"
 #include "lib/client/member.h"
 #include "lib/client/term.h"
 #include "lib/client/usage.h"
-#include "lib/client/waits.h"
 #include "lib/client/when.h"
 
 #define PEERS_SHOWN      4
@@ -61,8 +61,9 @@ whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
 	/* Setting a member to NULL does nothing. */
 	(void)json_object_set_new(details, "max_cpu", find_throttled(app));
 	if (usage_is_visible(in)) {
-		(void)json_object_set_new(details, "clients", waits_count_clients(app, sockets));
-		(void)json_object_set_new(details, "peers", waits_list_peers(app, sockets));
+		(void)json_object_set_new(
+		    details, "clients", connections_count_clients(app, sockets));
+		(void)json_object_set_new(details, "peers", connections_list_peers(app, sockets));
 	}
 	(void)json_object_set_new(why, "details", details);
 }

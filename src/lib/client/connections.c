@@ -4,7 +4,8 @@
  */
 #include "lib/client/connections.h"
 
-#include <stdlib.h>
+#include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/util/array.h"
@@ -18,6 +19,9 @@
 #include "lib/reuseport/portstats.h"
 
 #define COUNTERS_MAX 128 /* each one filters every TCP socket that the machine closes */
+#define WAIT_MIN_MS  1000
+#define ADDRESS_SIZE (INET6_ADDRSTRLEN + sizeof("[]:65535"))
+#define SOCKET_LINK  "socket:[%u]" /* a set of sockets is an object with such keys */
 
 struct connection_counter {
 	struct port_address at;
@@ -25,12 +29,6 @@ struct connection_counter {
 	uint32_t taken, last; /* of portstats_read_counter(): its state and its last result */
 	uint64_t ended, total;
 	bool is_used; /* in the current call of connections_add() */
-};
-
-/* The open connections of one app. */
-struct inodes {
-	uint32_t *items;
-	size_t len, cap;
 };
 
 static struct connection_counter *
@@ -84,91 +82,79 @@ connection_meter_done(struct connection_meter *meter)
 }
 
 static int
-compare_inodes(const void *a, const void *b)
+add_to_set(json_t *set, const char *link)
 {
-	const uint32_t *x = a, *y = b;
-
-	return (*x > *y) - (*x < *y);
+	return json_object_set_new(set, link, json_true());
 }
 
-/* Counts the connections that pid holds, and marks them in `seen`, because a forked child may hold
- * the same ones. Returns -1 if its descriptors cannot be read. */
+/* Calls fn for each socket of a worker and its descendants. Returns how many calls returned 0, or -1 if the
+ * worker's descriptors cannot be read. */
 static int
-count_held(pid_t pid, const struct inodes *open, bool *seen)
+visit_sockets(const json_t *worker, int (*fn)(json_t *set, const char *link), json_t *set)
 {
+	pid_t pids[USAGE_TREE_MAX] = {(pid_t)number_of(worker, "pid")};
 	char link[PROCFS_LINK_SIZE];
 	struct procfs fds;
-	int fd, n = procfs_open(&fds, pid, "fd") < 0 ? -1 : 0;
+	int fd, descendants, count = 0;
+	bool is_readable = true;
 
-	while ((fd = procfs_next_entry(&fds)) >= 0) {
-		uint32_t inode =
-		    procfs_fd_link(&fds, fd, link) == 0 ? (uint32_t)procfs_socket_inode(link) : 0;
-		const uint32_t *found =
-		    bsearch(&inode, open->items, open->len, sizeof(inode), compare_inodes);
-
-		if (found && !seen[found - open->items]) {
-			seen[found - open->items] = true;
-			n++;
-		}
+	if (pids[0] <= 0)
+		return -1;
+	descendants = proc_descendants(pids[0], pids + 1, USAGE_TREE_MAX - 1);
+	for (int i = 0; i == 0 || i <= descendants; i++) {
+		if (procfs_open(&fds, pids[i], "fd") < 0 && i == 0)
+			is_readable = false;
+		while ((fd = procfs_next_entry(&fds)) >= 0)
+			if (procfs_fd_link(&fds, fd, link) == 0 && procfs_socket_inode(link) != 0)
+				count += fn(set, link) == 0;
+		procfs_close(&fds);
 	}
-	procfs_close(&fds);
-	return n;
+	return is_readable ? count : -1;
 }
 
+/* Removes each connection from `open` as it is counted, because a forked child may hold it too. */
 static void
-add_to_worker(json_t *worker, const struct inodes *open, bool *seen)
+add_to_worker(json_t *worker, json_t *open)
 {
-	pid_t pids[USAGE_TREE_MAX], pid = (pid_t)number_of(worker, "pid");
-	int n = pid <= 0 ? -1 : open->len > 0 ? count_held(pid, open, seen) : 0;
-	int descendants = n >= 0 && open->len > 0 ? proc_descendants(pid, pids, USAGE_TREE_MAX) : 0;
+	int n = json_object_size(open) > 0 ? visit_sockets(worker, json_object_del, open) : 0;
 
-	for (int i = 0; i < descendants; i++) {
-		int more = count_held(pids[i], open, seen);
-
-		n += more > 0 ? more : 0;
-	}
-	if (n >= 0)
+	if (n >= 0 && number_of(worker, "pid") > 0)
 		(void)json_object_set_new(worker, "connections", json_integer(n));
 }
 
 static void
-add_to_workers(const json_t *app, struct inodes *open)
+add_to_workers(const json_t *app, json_t *open)
 {
-	bool *seen = mem_calloc(open->len + 1, sizeof(*seen));
 	json_t *slot, *leaving;
 	size_t i, k;
 
-	if (!seen)
-		return;
-	if (open->len > 0)
-		qsort(open->items, open->len, sizeof(*open->items), compare_inodes);
 	json_array_foreach(json_object_get(app, "slots"), i, slot)
 	{
-		add_to_worker(json_object_get(slot, "worker"), open, seen);
-		add_to_worker(json_object_get(slot, "next"), open, seen);
+		add_to_worker(json_object_get(slot, "worker"), open);
+		add_to_worker(json_object_get(slot, "next"), open);
 		json_array_foreach(json_object_get(slot, "leaving"), k, leaving)
 		{
-			add_to_worker(leaving, open, seen);
+			add_to_worker(leaving, open);
 		}
 	}
-	mem_free(seen);
 }
 
 /* Adds the open connections at an address to `open`, and returns how many exist, including those that
  * are queued or closing. Returns -1 if nothing listens there, as from another network namespace. */
 static int64_t
-collect(const struct port_sockets *all, const struct port_address *at, struct inodes *open)
+collect(const struct port_sockets *all, const struct port_address *at, json_t *open)
 {
 	const struct port_socket *s = NULL;
+	char link[PROCFS_LINK_SIZE];
 	bool listens = false;
 	int64_t n = 0;
 
 	while ((s = portstats_next(all, at, s))) {
 		listens |= s->listens;
 		n += !s->listens;
-		if (!s->listens && s->inode != 0 &&
-		    ARRAY_RESERVE(open->items, open->cap, open->len + 1) == 0)
-			open->items[open->len++] = s->inode;
+		(void)snprintf(link, sizeof(link), SOCKET_LINK, s->inode);
+		if (!s->listens && s->inode != 0)
+			(void)add_to_set(open, link);
 	}
 	return listens ? n : -1;
 }
@@ -177,7 +163,7 @@ static void
 add_to_app(json_t *app, const struct port_sockets *all, struct connection_meter *meter)
 {
 	bool is_known = false, has_total = meter != NULL;
-	struct inodes open = {0};
+	json_t *open = json_object();
 	const json_t *listener;
 	uint64_t total = 0;
 	size_t i;
@@ -190,7 +176,7 @@ add_to_app(json_t *app, const struct port_sockets *all, struct connection_meter 
 
 		if (!portstats_parse(
 		        text_of(listener, "address"), (uint16_t)number_of(listener, "port"), &at) ||
-		    (existing = collect(all, &at, &open)) < 0)
+		    (existing = collect(all, &at, open)) < 0)
 			continue;
 		is_known = true;
 		counter = meter ? get_counter(meter, &at) : NULL;
@@ -198,13 +184,14 @@ add_to_app(json_t *app, const struct port_sockets *all, struct connection_meter 
 		total += counter ? update_total(counter, (uint64_t)existing) : 0;
 	}
 	if (is_known) {
-		(void)json_object_set_new(app, "connections", json_integer((json_int_t)open.len));
-		add_to_workers(app, &open);
+		(void)json_object_set_new(
+		    app, "connections", json_integer((json_int_t)json_object_size(open)));
+		add_to_workers(app, open);
 	}
 	if (is_known && has_total)
 		(void)json_object_set_new(
 		    app, "connections_total", json_integer((json_int_t)total));
-	mem_free(open.items);
+	json_decref(open);
 }
 
 void
@@ -226,4 +213,103 @@ connections_add(const struct instance *items, size_t len, struct connection_mete
 	if (meter)
 		close_unused(meter);
 	portstats_done(&all);
+}
+
+static void
+increment(json_t *o, const char *key)
+{
+	(void)json_object_set_new(o, key, json_integer(number_of(o, key) + 1));
+}
+
+static void
+keep_longest(json_t *o, const char *key, json_int_t ms)
+{
+	if (ms >= number_of(o, key))
+		(void)json_object_set_new(o, key, json_integer(ms));
+}
+
+static void
+count_client(json_t *clients, const struct port_socket *s)
+{
+	if (!s->is_established || s->is_from_master)
+		return;
+	increment(clients, "connected");
+	if (s->inode == 0) {
+		increment(clients, "queued");
+		keep_longest(clients, "queued_ms", s->sent_ms);
+	} else if (s->is_unanswered && s->received_ms >= WAIT_MIN_MS) {
+		increment(clients, "unanswered");
+		keep_longest(clients, "unanswered_ms", s->received_ms);
+	}
+}
+
+json_t *
+connections_count_clients(const json_t *app, const struct port_sockets *all)
+{
+	json_t *clients = json_object(), *l;
+	struct port_address at;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "listeners"), i, l)
+	{
+		if (!portstats_parse(text_of(l, "address"), (uint16_t)number_of(l, "port"), &at))
+			continue;
+		for (const struct port_socket *s = NULL; (s = portstats_next(all, &at, s));)
+			count_client(clients, s);
+	}
+	if (number_of(clients, "queued_ms") >= WAIT_MIN_MS || number_of(clients, "unanswered") > 0)
+		return clients;
+	json_decref(clients);
+	return NULL;
+}
+
+static void
+count_peer(json_t *peers, const struct port_socket *s)
+{
+	char host[INET6_ADDRSTRLEN] = "", address[ADDRESS_SIZE];
+	json_t *peer;
+
+	(void)inet_ntop(s->peer.family, s->peer.ip, host, sizeof(host));
+	(void)snprintf(address, sizeof(address), s->peer.family == AF_INET ? "%s:%u" : "[%s]:%u",
+	    host, s->peer.port);
+	if (!json_object_get(peers, address))
+		(void)json_object_set_new(peers, address, json_object());
+	peer = json_object_get(peers, address);
+	increment(peer, "connections");
+	if (s->is_connecting)
+		increment(peer, "connecting");
+	else
+		keep_longest(peer, "longest_silence_ms", s->received_ms);
+	if (s->has_received && (!json_object_get(peer, "received_ms_ago") ||
+	                           s->received_ms < number_of(peer, "received_ms_ago")))
+		(void)json_object_set_new(peer, "received_ms_ago", json_integer(s->received_ms));
+}
+
+json_t *
+connections_list_peers(const json_t *app, const struct port_sockets *all)
+{
+	json_t *held = json_object(), *peers = NULL, *slot;
+	char link[PROCFS_LINK_SIZE];
+	uint16_t listening = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		(void)visit_sockets(json_object_get(slot, "worker"), add_to_set, held);
+		(void)visit_sockets(json_object_get(slot, "next"), add_to_set, held);
+	}
+	for (i = 0; i < all->len && json_object_size(held) > 0; i++) {
+		const struct port_socket *s = &all->items[i];
+
+		listening = s->listens ? s->local.port : listening;
+		if (s->local.port == listening)
+			continue;
+		(void)snprintf(link, sizeof(link), SOCKET_LINK, s->inode);
+		if (!json_object_get(held, link))
+			continue;
+		peers = peers ? peers : json_object();
+		count_peer(peers, s);
+	}
+	json_decref(held);
+	return peers;
 }

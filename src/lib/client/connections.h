@@ -1,13 +1,15 @@
 /*
- * connections: adds the TCP connections of apps and workers to a master's status. The client asks the
- * kernel itself, so they cost nothing while nobody is looking.
+ * connections: adds the TCP connections of apps and workers to a master's status, and finds who is waiting.
+ * The client asks the kernel itself, so they cost nothing while nobody is looking.
  */
 #ifndef BROOD_LIB_CLIENT_CONNECTIONS_H
 #define BROOD_LIB_CLIENT_CONNECTIONS_H
 
+#include <jansson.h>
 #include <stddef.h>
 
 struct instance;
+struct port_sockets;
 
 /* Counts connections from one call of connections_add() to the next. Starts zeroed. */
 struct connection_meter {
@@ -22,5 +24,11 @@ struct connection_meter {
 void connections_add(const struct instance *items, size_t len, struct connection_meter *meter);
 /* Stops counting. The meter can be used again. */
 void connection_meter_done(struct connection_meter *meter);
+
+/* These take an app's status, from a master that usage_is_visible(). See FINDINGS in brood(1) for the results. */
+/* Returns a new "clients" object, or NULL if no client has been waiting for a second. */
+json_t *connections_count_clients(const json_t *app, const struct port_sockets *all);
+/* Returns a new "peers" object, or NULL if no readable process of the app has an outgoing connection. */
+json_t *connections_list_peers(const json_t *app, const struct port_sockets *all);
 
 #endif

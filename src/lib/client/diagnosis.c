@@ -5,6 +5,7 @@
 #include "lib/client/diagnosis.h"
 
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/client/cause.h"
@@ -32,21 +33,18 @@ add_line(struct str *out, const char *fmt, ...)
 }
 
 static void
-add_http_details(struct str *out, const struct diagnosis *d)
+add_http_details(struct str *out, const json_t *why)
 {
-	const json_t *failed = json_object_get(d->why, "failed_request");
-	json_t *details = json_incref(json_object_get(d->why, "details"));
+	const json_t *failed = json_object_get(why, "failed_request");
+	const json_t *error = json_object_get(json_object_get(why, "details"), "last_error");
 
 	if (number_of(failed, "status") > 0)
 		add_line(out, "  last: %s (%lld)", text_of(failed, "request"),
 		    (long long)number_of(failed, "status"));
 	else if (failed)
 		add_line(out, "  last: %s", text_of(failed, "request"));
-	if (!details)
-		details = lasterror_read_log(d->client, text_of(d->app, "name"), d->deadline_us);
-	if (json_object_get(details, "last_error"))
-		add_line(out, "  | %s", text_of(json_object_get(details, "last_error"), "line"));
-	json_decref(details);
+	if (error)
+		add_line(out, "  | %s", text_of(error, "line"));
 }
 
 static void
@@ -54,42 +52,39 @@ add_slowest_request(struct str *out, const json_t *why)
 {
 	const json_t *slow = json_object_get(why, "slowest_request");
 	json_int_t ms = number_of(slow, "waited_ms");
-	struct str waited = {0};
-	char age[32];
+	char waited[32], age[32];
 
 	if (!slow)
 		return;
 	/* Workers check once a second, so a fraction would claim too much. */
 	if (ms < MINUTE_MS)
-		str_addf(&waited, "%llds", (long long)(ms + 500) / 1000);
+		(void)snprintf(waited, sizeof(waited), "%llds", (long long)(ms + 500) / 1000);
 	else
-		str_add(&waited, age_text(ms, age));
+		(void)age_text(ms, waited);
 	if (json_is_true(json_object_get(slow, "waiting")))
 		add_line(out, "%s: %s has been waiting for %s", text_of(why, "app"),
-		    text_of(slow, "request"), str_text(&waited));
+		    text_of(slow, "request"), waited);
 	else
 		add_line(out, "%s: %s waited for %s, until %s ago", text_of(why, "app"),
-		    text_of(slow, "request"), str_text(&waited),
-		    age_text(number_of(slow, "at_ms_ago"), age));
-	str_free(&waited);
+		    text_of(slow, "request"), waited, age_text(number_of(slow, "at_ms_ago"), age));
 }
 
 void
-diagnosis_add_findings(struct str *out, const struct diagnosis *d)
+diagnosis_add_findings(struct str *out, const json_t *app, const json_t *why, bool shows_slots)
 {
 	const json_t *finding;
 	size_t i;
 
-	json_array_foreach(json_object_get(d->app, "findings"), i, finding)
+	json_array_foreach(json_object_get(app, "findings"), i, finding)
 	{
-		if (d->shows_slots && json_object_get(finding, "slot"))
+		if (shows_slots && json_object_get(finding, "slot"))
 			continue;
-		add_line(out, "%s: %s", text_of(d->app, "name"), text_of(finding, "text"));
+		add_line(out, "%s: %s", text_of(app, "name"), text_of(finding, "text"));
 		if (strcmp(text_of(finding, "kind"), "http_errors") == 0)
-			add_http_details(out, d);
+			add_http_details(out, why);
 		add_line(out, "  %s", text_of(finding, "advice"));
 	}
-	add_slowest_request(out, d->why);
+	add_slowest_request(out, why);
 }
 
 bool
@@ -100,8 +95,8 @@ diagnosis_is_trouble(const json_t *record)
 }
 
 /* last_crash also covers the slots that are not listed, but an older master does not send it. */
-static const json_t *
-find_last_trouble(const json_t *why)
+const json_t *
+diagnosis_find_exit(const json_t *why, bool (*matches)(const json_t *record))
 {
 	const json_t *last = json_object_get(why, "last_crash"), *slot, *record;
 	size_t i, k;
@@ -110,7 +105,7 @@ find_last_trouble(const json_t *why)
 	{
 		json_array_foreach(json_object_get(slot, "obituaries"), k, record)
 		{
-			if (diagnosis_is_trouble(record) &&
+			if (matches(record) &&
 			    strcmp(text_of(record, "time"), text_of(last, "time")) > 0)
 				last = record;
 		}
@@ -137,7 +132,7 @@ void
 diagnosis_add_failures(struct str *out, const json_t *why)
 {
 	const json_t *release = json_object_get(why, "failed_release_command");
-	const json_t *last = find_last_trouble(why);
+	const json_t *last = diagnosis_find_exit(why, diagnosis_is_trouble);
 	bool was_replaced = json_is_true(json_object_get(last, "expected"));
 
 	if (release)

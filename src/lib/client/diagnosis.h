@@ -11,26 +11,20 @@
 
 #include <jansson.h>
 #include <stdbool.h>
-#include <stdint.h>
 
-struct client;
 struct str;
 
-struct diagnosis {
-	const json_t *app; /* from the status, with its findings */
-	const json_t *why; /* the result of "why"; NULL = no details */
-	struct client *client; /* for the last error in the log, unless why has "details" */
-	uint64_t deadline_us;
-	bool shows_slots; /* the caller explains each slot, so findings about one are left out */
-};
-
-/* Appends each finding with its details and advice, and then the request that has waited longest. */
-void diagnosis_add_findings(struct str *out, const struct diagnosis *d);
+/* Appends each finding with its details and advice, and then the request that has waited longest. app is from
+ * the status. why, which may be NULL, is the result of "why", with lasterror_read_log() as its "details".
+ * shows_slots: the caller explains each slot, so findings about one are left out. */
+void diagnosis_add_findings(struct str *out, const json_t *app, const json_t *why, bool shows_slots);
 /* Appends the failure of the release command, and the last crash, each with its error. */
 void diagnosis_add_failures(struct str *out, const json_t *why);
 
 /* Returns true for the exit record of a crash, or of a replacement at max_memory. Replacements at
  * max_requests and max_lifetime are routine. */
 bool diagnosis_is_trouble(const json_t *record);
+/* Returns the latest exit record in why that is its last crash or matches, or NULL. */
+const json_t *diagnosis_find_exit(const json_t *why, bool (*matches)(const json_t *record));
 
 #endif

@@ -6,11 +6,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/client/connections.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/usage.h"
-#include "lib/client/waits.h"
 #include "lib/format/releasename.h"
 #include "lib/proto/printable.h"
 #include "lib/reuseport/portstats.h"
@@ -424,7 +424,7 @@ score_responses(const json_t *slot)
 static void
 add_to_app(json_t *app, const struct instance *in, const struct port_sockets *sockets)
 {
-	json_t *clients = waits_count_clients(app, sockets);
+	json_t *clients = connections_count_clients(app, sockets);
 
 	if (number_of(clients, "queued_ms") > QUEUE_LONG_MS && usage_is_visible(in))
 		(void)json_object_set(app, "long_queue", clients);

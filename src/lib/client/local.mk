@@ -34,7 +34,5 @@ src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/term.h \
 	src/lib/client/usage.c \
 	src/lib/client/usage.h \
-	src/lib/client/waits.c \
-	src/lib/client/waits.h \
 	src/lib/client/when.c \
 	src/lib/client/when.h

@@ -404,10 +404,16 @@ json_t *
 client_call(
     struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
 {
+	struct failure ignored = {0};
+	json_t *result = NULL;
+
+	f = f ? f : &ignored;
 	if (check_params(c, method, params, deadline_us, f) == 0)
-		return call_unchecked(c, method, params, deadline_us, f);
-	json_decref(params);
-	return NULL;
+		result = call_unchecked(c, method, params, deadline_us, f);
+	else
+		json_decref(params);
+	failure_done(&ignored);
+	return result;
 }
 
 int
@@ -692,10 +698,8 @@ client_replay(struct client *c, const char *method, const char *app, uint64_t de
     client_notify_fn fn, void *arg)
 {
 	json_t *params = json_pack("{s:s, s:i}", "app", app, "lines", REPLAY_MAX);
-	struct failure ignored = {0};
 
 	client_on_notification(c, fn, arg);
-	json_decref(client_call(c, method, params, deadline_us, &ignored));
+	json_decref(client_call(c, method, params, deadline_us, NULL));
 	client_on_notification(c, NULL, NULL);
-	failure_done(&ignored);
 }

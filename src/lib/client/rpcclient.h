@@ -79,7 +79,7 @@ void client_watch(struct client *c, int fd);
 
 /* Calls a method; params are stolen. The result is a new reference, or NULL with f.
  * deadline_us 0: waits for ever. Fails without sending the request if the master is too old to
- * honor one of the parameters. */
+ * honor one of the parameters. f may be NULL. */
 json_t *client_call(
     struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f);
 /* client_call() in two halves. client_ask() sends a request; its id (> 0), or 0 with f. client_answer()

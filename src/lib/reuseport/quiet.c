@@ -385,14 +385,12 @@ take_conn(void *arg, const struct inet_diag_msg *msg, size_t len)
 	unsigned end = msg->idiag_state == STATE_CLOSE_WAIT;
 	uint32_t inode = msg->idiag_inode;
 	struct tcp_info info;
-	int error;
 
 	if ((msg->idiag_state != STATE_ESTABLISHED && !end) ||
 	    !holds_inode(k, inode))
 		return 0;
-	error = is_whole(diag_copy_tcp_info(msg, len, &info, sizeof(info))) ? 0 : -EOPNOTSUPP;
-	if (error < 0)
-		return error;
+	if (!is_whole(diag_copy_tcp_info(msg, len, &info, sizeof(info))))
+		return -EOPNOTSUPP;
 	return add_conn(k, inode, &info, msg->idiag_rqueue > end ? msg->idiag_rqueue - end : 0);
 }
 
