@@ -110,8 +110,6 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 		 * start, since it has accepted that request. */
 		if (q->len < *len && a->slots[q->slot]->backoff.boot_run > 0)
 			a->slots[q->slot]->backoff.failed_run = 0;
-		if (q->len != *len && a->slots[q->slot]->leaving)
-			steer_touch(a);
 		*len = q->len;
 	}
 }

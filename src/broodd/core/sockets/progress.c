@@ -104,9 +104,12 @@ sample_slot(struct slot *s, const struct queue_sample *q, uint64_t waiting)
 		if (!w->has_epollset && !worker_is_lingering(w))
 			sample_worker(w, q, waiting);
 	}
-	for (w = s->leaving; w && q->accepted > 0; w = w->next_leaving)
-		if (reads_seat(w, q))
+	for (w = s->leaving; w; w = w->next_leaving) {
+		if (w->step == LEAVE_DELAY)
+			steer_touch(s->app); /* it gets clients only while its queue is empty */
+		if (q->accepted > 0 && reads_seat(w, q))
 			leave_on_progress(w);
+	}
 }
 
 void
