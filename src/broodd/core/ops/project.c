@@ -320,7 +320,7 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		    "name each app instead, as in `brood rollback %s`",
 		    moved->name);
 	else if (is_overwritten)
-		text_set(text, "nothing to roll back to: the last deploy or restart changed no "
+		text_set(text, "nothing to roll back to: the last operation changed no "
 		               "settings; " ROLLBACK_IN_PLACE);
 	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
