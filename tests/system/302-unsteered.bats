@@ -59,12 +59,19 @@ only_answer_is() {
 	start_master
 	old=("$(slot_pid 0)" "$(slot_pid 1)")
 	start_slow_request
-	kill -TERM "$MASTER"
+	ctl stop web --no-wait
 	# Both workers begin to drain together, and the idle one exits.
 	one_has_ended() { ended "${old[0]}" || ended "${old[1]}"; }
 	retry_until 60 one_has_ended
 	finish_slow_request
-	wait_master
+	stop_master
+}
+
+@test "a shutdown does not wait for half of stop_timeout, since a worker may never be idle" {
+	web_conf '' 'workers = 1' 'ready = http:/'
+	start_master
+	start_slow_request
+	stop_master
 }
 
 @test "a server that handles its stop signal gets it during a request" {

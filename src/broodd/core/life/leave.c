@@ -243,12 +243,19 @@ leave_keeps_clients_waiting(const struct worker *w)
  *
  * Some clients of databases and queues have a request inside all the time: they wait for the next job or message.
  * So a server of which only one may run (handover = after), and which opened its port itself and handles its stop
- * signal, soon gets that signal. Otherwise it would have no time left to save its data. */
+ * signal, soon gets that signal. Otherwise it would have no time left to save its data.
+ *
+ * Nothing keeps new clients from an unsteered socket, so at a peak a shutdown would wait in vain. */
 static void
 step_quiet(struct worker *w, bool has_handler)
 {
 	const struct conf_app *conf = w->generation->conf;
 	uint64_t last_us = w->app->core->now_us + CORE_LAST_REQUESTS_MS * 1000ull;
+	const struct socket_plan *plan = &w->generation->plan;
+	bool has_data =
+	    conf->handover == HANDOVER_AFTER && has_handler && w->shown.listens && is_last(w);
+	bool may_never_end = plan->lacks_steering && !plan->has_unix_socket &&
+	                     w->app->core->shutdown != SHUTDOWN_NONE;
 
 	if (conf->drain == DRAIN_SELF ||
 	    (conf->drain == DRAIN_AUTO && (w->speaks || w->generation->plan.stops_accepting))) {
@@ -257,9 +264,8 @@ step_quiet(struct worker *w, bool has_handler)
 	}
 	w->step = LEAVE_QUIET;
 	watch(w, WATCH_QUIET);
-	w->drain.short_wait = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER &&
-	                      has_handler && w->shown.listens && is_last(w) &&
-	                      last_us < signal_due_us(w);
+	w->drain.short_wait =
+	    conf->drain == DRAIN_AUTO && (has_data || may_never_end) && last_us < signal_due_us(w);
 	if (w->drain.short_wait)
 		worker_arm_ms(w, CORE_LAST_REQUESTS_MS);
 	else
