@@ -131,3 +131,34 @@ prints() {
 @test "the preload script has no operator that Node.js 12 cannot parse" {
 	run -1 grep -E '\?[.?]|(\|\||&&)=' "$BATS_TEST_DIRNAME/../../src/broodd/compat/preload.cjs"
 }
+
+@test "an operator's signal reaches the program behind npm" {
+	need npm
+	echo "process.on('SIGUSR2', () => { facts.got = 'yes'; });" >> server.js
+	echo '{"scripts": {"start": "npm run serve", "serve": "node server.js"}}' > package.json
+	app "script: 'npm', args: 'start', env: {npm_config_update_notifier: false}"
+	deploy
+	fact_is got undefined
+	brood signal web USR2
+	retry_until 30 fact_is got yes
+}
+
+@test "a primary keeps its UNIX socket and its UDP port, as a cluster worker does" {
+	need_root
+	cat > both.js << END
+require('net').createServer().listen('$T/shop/s', () =>
+	require('dgram').createSocket('udp4').bind($PORT, '127.0.0.1', () => require('./server.js')));
+END
+	app "script: 'both.js', wait_ready: true"
+	deploy
+	deploy
+	deploy --set handover=beside
+	brood reload web
+	fact_is primary true
+	deploy --set take=node
+	brood delete web
+	deploy --set take=node
+	deploy
+	fact_is primary true
+	node -e "require('net').connect('s', process.exit)"
+}

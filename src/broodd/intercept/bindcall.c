@@ -445,6 +445,26 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 	}
 }
 
+/* Shares a Node.js primary's UDP port like a cluster worker's, or its replacement could not bind it.
+ * With a reuse option, the kernel already allows that. */
+static void
+bind_unlisted_udp(struct inquiry *q, struct bindcall_answer *ret)
+{
+	struct listener *ls = NULL;
+	struct node_query query;
+	struct err e = {0};
+
+	if (q->socket.pid != procs_find_primary(q->w) ||
+	    progsock_option(&q->socket, SOL_SOCKET, SO_REUSEADDR) ||
+	    progsock_option(&q->socket, SOL_SOCKET, SO_REUSEPORT) ||
+	    !(is_served_by_app(q) || unixserver_is_opening(q->l, q->w, q->socket.pid)))
+		return;
+	make_query(q, &query);
+	query.type = q->socket.domain == AF_INET ? NODE_ADDRESS_UDP4 : NODE_ADDRESS_UDP6;
+	if (!find_unshareable(q) && !find_obstacle(q) && ports_open(q->p, &query, &ls, &e) == 0)
+		give_listener(q, ls, false, ret);
+}
+
 static void
 on_bind(struct inquiry *q, struct bindcall_answer *ret)
 {
@@ -453,8 +473,10 @@ on_bind(struct inquiry *q, struct bindcall_answer *ret)
 	size_t i = 0;
 	bool found = find(q->la, &q->asked, &i), named = found && i < q->la->app->listen_len;
 
-	if (!named && q->asked.kind == BIND_UDP)
+	if (!named && q->asked.kind == BIND_UDP) {
+		bind_unlisted_udp(q, ret);
 		return;
+	}
 	q->binding->at = q->asked;
 	q->binding->reuse_address = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEADDR);
 	q->binding->reuse_port = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEPORT);

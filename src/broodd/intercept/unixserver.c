@@ -207,8 +207,8 @@ has_tcp_port(struct loop *l, const struct launch *own)
 }
 
 /* A worker can be ready with its first socket, while the same process is still opening the others. */
-static bool
-is_opening_sockets(struct loop *l, const struct worker *w, pid_t pid)
+bool
+unixserver_is_opening(struct loop *l, const struct worker *w, pid_t pid)
 {
 	const struct proc *p = procs_find(l, w->id);
 
@@ -222,10 +222,14 @@ is_address(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 {
 	const struct launch *la = w->generation->launch;
 	const struct conf_app *app = la->app;
+	/* A Node.js primary keeps every socket that it would keep as a cluster worker. */
+	bool is_server =
+	    pid == procs_find_primary(w) ||
+	    (app->handover != HANDOVER_AFTER && !has_tcp_port(l, la) && is_main_program(w, pid));
 
-	return is_opening_sockets(l, w, pid) && !w->shown.takes && app->listen_len == 0 &&
-	       !app->listen_none && !app->schedule.text && app->handover != HANDOVER_AFTER &&
-	       !has_tcp_port(l, la) && is_main_program(w, pid) && !is_temporary(la, pid, path);
+	return unixserver_is_opening(l, w, pid) && !w->shown.takes && app->listen_len == 0 &&
+	       !app->listen_none && !app->schedule.text && is_server &&
+	       !is_temporary(la, pid, path);
 }
 
 /* --- listeners -------------------------------------------------------------------------------- */
@@ -304,7 +308,10 @@ unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *p
 		i++;
 	if (ls && i < la->app->listen_len) {
 		ls = join_named(l, la, i, pid);
-	} else if (ls && ls->is_trapped && launches_serve(l, la->app->name, ls)) {
+	} else if (ls && (ls->is_trapped || la->app->node_primary) &&
+	           launches_serve(l, la->app->name, ls)) {
+		if (!ls->is_trapped && !listener_has_lost_file(ls)) /* a cluster worker opened it */
+			listener_add_spare_link(ls);
 		listener_restore_file(ls);
 		if (listener_has_lost_file(ls) || launch_add_listener(l, la, conf, &ls, NULL) < 0)
 			ls = NULL;

@@ -24,6 +24,8 @@ struct worker;
  * if it is no path, or if the process has another view of the file system than the master. */
 bool unixserver_resolve(
     pid_t pid, const struct sockaddr *address, socklen_t len, struct bind_address *ret);
+/* Returns true if process pid of w may still be opening the sockets that it serves on, of any kind. */
+bool unixserver_is_opening(struct loop *l, const struct worker *w, pid_t pid);
 /* For bind(): returns the listener that the app has at path, with its file in place, or NULL if the
  * kernel should perform the call. */
 struct listener *unixserver_join(

@@ -707,7 +707,7 @@ allows_mode(const struct listener *ls, const struct conf_app *app, bool nonblock
 		return true;
 	if (app->nonblocking != TRI_AUTO)
 		return false;
-	return ls->shape == LISTENER_STEERED ||
+	return ls->shape == LISTENER_STEERED || app->node_primary ||
 	       (nonblocking && ls->len > 0 && (fcntl(ls->fds[0], F_GETFL) & O_NONBLOCK));
 }
 
@@ -716,6 +716,7 @@ check_unchanged(const struct listener *ls, const struct conf_app *app,
     const struct conf_listen *conf, bool nonblocking, struct err *e)
 {
 	enum listener_shape asked = shape_asked(app, conf);
+	bool is_programs_file = ls->is_trapped && app->listen_len == 0; /* it sets the mode itself */
 	const char *what = NULL;
 	struct listen_spec spec;
 	int r = make_spec(conf, nonblocking, &spec, e);
@@ -728,7 +729,8 @@ check_unchanged(const struct listener *ls, const struct conf_app *app,
 		what = "a different balance";
 	else if (!allows_mode(ls, app, nonblocking))
 		what = "a different nonblocking setting";
-	else if (ls->path && (ls->mode != spec.mode || ls->uid != spec.uid || ls->gid != spec.gid))
+	else if (ls->path && !is_programs_file &&
+	         (ls->mode != spec.mode || ls->uid != spec.uid || ls->gid != spec.gid))
 		what = "another mode or owner";
 	if (!what)
 		return 0;

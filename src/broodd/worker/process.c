@@ -429,6 +429,26 @@ tell_refused(struct loop *l, struct proc *p, int error)
 	    "cannot be signaled: it runs as another user, and the master lacks CAP_KILL");
 }
 
+pid_t
+procs_find_primary(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	if (!g->conf->node_primary)
+		return 0;
+	return launch_runs_package(g->launch) ? shellchild_find_program(w->pid) : w->pid;
+}
+
+/* npm dies of a signal such as SIGUSR2 instead of forwarding it. Returns true if its program got it. */
+static bool
+forward_operator_signal(const struct worker *w, int sig)
+{
+	bool is_due = w->state != WORKER_STOPPING && sig == w->operator_signal && sig != SIGKILL;
+	pid_t pid = is_due ? procs_find_primary(w) : 0;
+
+	return pid > 0 && pid != w->pid && kill(pid, sig) == 0;
+}
+
 void
 procs_signal(struct loop *l, const struct action *a)
 {
@@ -451,6 +471,8 @@ procs_signal(struct loop *l, const struct action *a)
 		return;
 	}
 	w = core_find_worker(l->core, a->worker);
+	if (w && forward_operator_signal(w, a->signal.signal))
+		return;
 	if (w && w->step == LEAVE_SIGNALLED && a->signal.signal == SIGINT && !a->signal.group)
 		shellchild_interrupt(p->pid, launch_runs_package(w->generation->launch));
 	if (p->foreign) {

@@ -19,6 +19,7 @@
 #include "broodd/api/journal.h"
 
 struct loop;
+struct worker;
 struct err;
 struct binding;
 struct channel;
@@ -81,6 +82,8 @@ void procs_free(struct loop *l);
 /* Performs ACTION_SPAWN in a later turn of the loop. The outcome comes as EVENT_SPAWNED or
  * EVENT_SPAWN_FAILED. */
 void procs_spawn(struct loop *l, const struct action *a);
+/* With node_primary, returns the pid of the worker's program, which may be behind npm. Otherwise 0. */
+pid_t procs_find_primary(const struct worker *w);
 /* Performs ACTION_SIGNAL: signals a worker's process that is not reaped yet, so that its pid can't
  * belong to another process (S11), or the processes that the worker left behind. */
 void procs_signal(struct loop *l, const struct action *a);

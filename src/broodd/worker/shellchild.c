@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/util/procfs.h"
+#include "lib/util/words.h"
 #include "lib/cmdline/classify.h"
 #include "lib/linux/proc.h"
 
@@ -47,4 +48,26 @@ shellchild_interrupt(pid_t pid, bool is_wrapper)
 
 	for (int i = 0; i < n; i++)
 		interrupt_children(shells[i]);
+}
+
+/* npm replaces its command line with a title such as "npm run serve". */
+static bool
+is_script_runner(pid_t pid)
+{
+	char line[4096];
+	ssize_t len = procfs_read(pid, "cmdline", line, sizeof(line));
+
+	return len > 0 && (word_begins(line, "npm ") ||
+	                      memmem(line, (size_t)len, "/cross-env", sizeof("/cross-env")));
+}
+
+pid_t
+shellchild_find_program(pid_t runner)
+{
+	pid_t pid = runner, children[CHILDREN_MAX];
+
+	while ((pid == runner || is_plain_shell(pid) || is_script_runner(pid)) &&
+	       proc_children_of(pid, 0, children, CHILDREN_MAX) == 1)
+		pid = children[0];
+	return pid;
 }
