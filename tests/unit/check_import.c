@@ -1459,6 +1459,7 @@ static const struct {
     {PROGRAM "npm run deep\n[supervisord]\nuser=ann", UNWRAPPED "take = node", ""},
     {PROGRAM "npm run cross\nnumprocs=2\nenvironment=A=2", "A = 1\ntake = node", "A = 1"},
     {PROGRAM "x %(ENV_NOTHING)s %(ENV_WORDS)s", "command = x a \"b c\"", "!command = x a \"b c\""},
+    {PROGRAM "x %(ENV_NONE)s y", "command = x ${NONE:-} y", ""},
     {PROGRAM "x %(ENV_STAGE)s '%(ENV_WORDS)s'", "command = x ${STAGE} ${WORDS}", ""},
     {PROGRAM "x\nenvironment=C=%(ENV_WORDS)s, %(ENV_PAIRS)s", "A = 1\nB = 2\nC = ${WORDS}", "!A = 1"},
     {PROGRAM "x\nstdout_logfile=%(ENV_STREAM)s", "log = inherit", "log = file:${STREAM}"},

@@ -351,8 +351,7 @@ expand_unquoted(struct sup *s, struct str *text,
 		size_t len = draft_parse_variable(at, &name);
 		const char *value = len > 0 ? import_variable(s->im, str_text(&name)) : NULL;
 
-		value = value ? value : "";
-		if (len > 0 && draft_is_value(value, strlen(value)) && must_expand(&out, value) &&
+		if (value && draft_is_value(value, strlen(value)) && must_expand(&out, value) &&
 		    ends_outside_quotes(str_text(&out))) {
 			str_add(&out, value);
 			at += len;
