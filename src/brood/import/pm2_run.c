@@ -116,14 +116,6 @@ own_interpreter(struct pm2 *p)
 	return "node";
 }
 
-static bool
-ends_in(const char *text, const char *end)
-{
-	size_t len = text ? strlen(text) : 0, n = strlen(end);
-
-	return len >= n && strcmp(text + len - n, end) == 0;
-}
-
 /* PM2 refuses a missing script too. Otherwise a failed build would stop a running app in fork mode. */
 static void
 require_script(struct pm2 *p, const char *script)
@@ -248,7 +240,7 @@ pm2_add_command(struct pm2 *p, const char *script)
 		p->runs_node = interpreter && classify_program(interpreter) == PROGRAM_NODE;
 		set_python(p, interpreter);
 		make_words(p, script, interpreter, &w);
-		p->cluster = p->runs_node || ends_in(interpreter, "bun");
+		p->cluster = p->runs_node || (interpreter && word_ends(interpreter, "bun"));
 	}
 	import_command(p->im, &at, pm2_from(p, "exec_interpreter", "script", "args"), p->directory,
 	    &w, &p->program);
@@ -265,23 +257,16 @@ void
 pm2_read_mode(struct pm2 *p)
 {
 	const char *mode = pm2_get_text(p, "exec_mode");
-	bool can = p->cluster;
+	bool asks = asks_for_cluster(p);
 
-	if (pm2_is_true(pm2_get(p, "execute_command")))
-		mode = "fork";
-	if (mode && strncmp(mode, "cluster", 7) != 0 && strncmp(mode, "fork", 4) != 0) {
-		bool meant = strncasecmp(mode, "cluster", 7) == 0;
-
+	if (mode && !pm2_is_true(pm2_get(p, "execute_command")) && !word_begins(mode, "cluster") &&
+	    !word_begins(mode, "fork"))
 		NOTE(p, "exec_mode", "use cluster or fork", "is not a PM2 mode; assuming %s",
-		    meant ? "cluster" : "fork");
-		mode = meant ? "cluster" : "fork";
-	}
-	if (mode && strncmp(mode, "cluster", 7) == 0) {
-		if (!can)
-			NOTE(p, "exec_mode", "no action needed; workers = N starts N copies",
-			    "PM2's cluster mode is only for Node.js scripts, and this is not one");
-	}
-	p->cluster = can && asks_for_cluster(p);
+		    asks ? "cluster" : "fork");
+	if (mode && asks && !p->cluster)
+		NOTE(p, "exec_mode", "no action needed; workers = N starts N copies",
+		    "PM2's cluster mode is only for Node.js scripts, and this is not one");
+	p->cluster = p->cluster && asks;
 }
 
 void
