@@ -203,3 +203,22 @@ enabled() {
 	pm2 kill
 	wait $!
 }
+
+@test "restart --watch is a toggle" {
+	pm2 start idle.sh --watch
+	pm2 restart idle --watch
+	lists .pm2_env.watch false
+	pm2 restart idle --watch
+	lists .pm2_env.watch true
+}
+
+@test "only pm2 evaluates the expressions in a .json file" {
+	need node
+	apps 'name: "job" + 6 * 7'
+	run -78 brood start apps.json
+	pm2 start apps.json
+	lists .name job42
+	apps 'name: "job" +'
+	run -1 pm2 start apps.json
+	[[ $output == *apps.json:1:* ]]
+}

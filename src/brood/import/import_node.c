@@ -96,6 +96,8 @@ static const char read_module[] =
         "    one._compile(fs.readFileSync(file, 'utf8').replace(/^\\uFEFF/, ''), file, 'commonjs');"
         "    return one.exports;"
         "  };"
+        "  if (file.endsWith('.json'))"
+        "    return put(require('vm').runInThisContext(`(${fs.readFileSync(file)}\\n)`, file));"
         "  if (file.endsWith('.mjs')) return put(await load());"
         "  let m;"
         "  try { m = require(file); }"

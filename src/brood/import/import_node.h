@@ -10,8 +10,8 @@
 
 #include "lib/client/rpcclient.h"
 
-/* Has node evaluate the file (absolute path): a module, or with yaml a text that its package
- * js-yaml reads; at the deadline it is killed. 0: *ret is a new reference. -1 with f.
+/* Has node evaluate the file (absolute path): a module, a .json file with expressions, or with yaml a
+ * text that js-yaml reads; at the deadline it is killed. 0: *ret is a new reference. -1 with f.
  * *ret_loaded is a new reference for `loaded` of struct import, or NULL. environment is
  * the --env that the file finds in process.argv, or NULL. */
 int import_ask_node(const char *path, bool yaml, const char *environment, uint64_t deadline_us,

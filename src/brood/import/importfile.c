@@ -227,16 +227,21 @@ evaluate_pm2(struct importfile *j, const char *environment)
 	bool yaml = ends_in(j->file, ".yaml") || ends_in(j->file, ".yml");
 	struct failure f = {0};
 	struct err e = {0};
-	int r;
+	int r = 0;
 
-	if (yaml || ends_in(j->file, ".js") || ends_in(j->file, ".cjs") ||
-	    ends_in(j->file, ".mjs")) {
-		r = import_ask_node(j->path, yaml, environment, cli_deadline_us(j->cli, NODE_MS),
-		    &j->root, &j->loaded, &f);
-		return r < 0 ? cli_fail_done(j->cli, &f) : CLI_OK;
+	if (!yaml && !ends_in(j->file, ".js") && !ends_in(j->file, ".cjs") &&
+	    !ends_in(j->file, ".mjs")) {
+		r = import_literal(j->file, str_text(&j->text), j->text.len, &j->root, &e);
+		/* PM2 runs a .json file as JavaScript. Nobody expects that of brood's own commands. */
+		if (r != -EINVAL || !j->cli->pm2 || !ends_in(j->file, ".json"))
+			return r < 0 ? refuse(j, r, &e) : CLI_OK;
 	}
-	r = import_literal(j->file, str_text(&j->text), j->text.len, &j->root, &e);
-	return r < 0 ? refuse(j, r, &e) : CLI_OK;
+	if (import_ask_node(j->path, yaml, environment, cli_deadline_us(j->cli, NODE_MS), &j->root,
+	        &j->loaded, &f) == 0)
+		return CLI_OK;
+	if (r < 0)
+		(void)refuse(j, r, &e);
+	return cli_fail_done(j->cli, &f);
 }
 
 int

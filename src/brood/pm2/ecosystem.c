@@ -139,6 +139,15 @@ deploy_file(struct pm2_call *c, const char *file, json_t *app)
 	return code;
 }
 
+/* As in PM2, `restart --watch` is a toggle. An app from a file follows that file. */
+static bool
+turns_watch_off(const struct pm2_call *c, const json_t *app)
+{
+	return strcmp(*c->args.words.items, "restart") == 0 && json_object_get(app, "flags") &&
+	       json_is_true(json_object_get(c->args.settings, "watch")) &&
+	       json_is_true(json_object_get(pm2_env_of(app), "watch"));
+}
+
 /* Returns true if the flags differ from those that the app has. A log file always has timestamps. */
 static bool
 changes_settings(const struct pm2_call *c, const json_t *app)
@@ -153,7 +162,7 @@ changes_settings(const struct pm2_call *c, const json_t *app)
 		    !json_equal(value, json_object_get(json_object_get(app, "flags"), key)))
 			return true;
 	}
-	return false;
+	return turns_watch_off(c, app);
 }
 
 /* Adds the flags to those that the app was started with, and replaces its workers. */
@@ -175,7 +184,8 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 	if (name && !json_equal(name, json_object_get(env, "name")))
 		cli_fail(&c->cli, code, "cannot rename %s; delete it and start it again",
 		    text_of(env, "name"));
-	else if (json_object_update(flags, c->args.settings) < 0)
+	else if (json_object_update(flags, c->args.settings) < 0 ||
+	         (turns_watch_off(c, app) && json_object_del(flags, "watch") < 0))
 		cli_fail(&c->cli, code, "%s comes from a file; edit and reload that file",
 		    text_of(env, "name"));
 	else
