@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "brood/import/splitwords.h"
+#include "lib/proto/printable.h"
 #include "lib/util/err.h"
 #include "lib/util/str.h"
 
@@ -111,7 +112,7 @@ append_value(json_t *object, const char *key, const char *value)
 {
 	if (!json_is_array(json_object_get(object, key)))
 		(void)json_object_set_new(object, key, json_array());
-	return json_array_append_new(json_object_get(object, key), json_string(value));
+	return json_array_append_new(json_object_get(object, key), json_shown(value));
 }
 
 /* value is what followed "=", or NULL. Advances *next past the flag's values. */
@@ -143,7 +144,7 @@ take_flag(struct pm2_args *a, const struct pm2_flag *f, const char *value, char 
 	else if (f->arity == ARITY_LIST || f->arity == ARITY_NUMBERS)
 		r = append_value(into, key, value);
 	else
-		r = json_object_set_new(into, key, json_string(value));
+		r = json_object_set_new(into, key, json_shown(value));
 	for (size_t i = 0; i < parts.len; i++)
 		r |= append_value(into, key, parts.items[i]);
 	words_free(&parts);

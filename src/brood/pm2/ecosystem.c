@@ -17,6 +17,7 @@
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/foreign.h"
+#include "lib/proto/printable.h"
 #include "lib/util/err.h"
 
 /* A loaded file. Its members point to each other, so it cannot be copied. */
@@ -307,7 +308,7 @@ start_script(struct pm2_call *c, const char *script)
 
 	if (!app)
 		return cli_fail(&c->cli, CLI_SYSTEM, "out of memory");
-	(void)json_object_set_new(app, "script", json_string(script));
+	(void)json_object_set_new(app, "script", json_shown(script));
 	code = load_ecosystem(c, script, app, &e);
 	if (code == CLI_OK) {
 		listed = find_worker(c, e.apps.items->name);

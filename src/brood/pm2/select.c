@@ -11,6 +11,7 @@
 #include "brood/pm2/call.h"
 #include "brood/resolve.h"
 #include "lib/client/member.h"
+#include "lib/proto/printable.h"
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
 
@@ -109,7 +110,7 @@ pm2_group(const json_t *workers)
 			(void)json_array_append(items, w);
 			if ((json_int_t)json_object_size(slots) == number_of(w, "workers"))
 				break;
-			(void)json_object_set_new(w, "name", json_string(slot));
+			(void)json_object_set_new(w, "name", json_shown(slot));
 			(void)json_object_set_new(w, "partial", json_true());
 		}
 	}
