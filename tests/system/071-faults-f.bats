@@ -222,7 +222,7 @@ END
 		command = node $T/api.js
 		workers = 6
 	END
-	run_failing prlimit --nofile=55:55 brood start -c "$CONF" --timeout 60s 3>&-
+	run_failing prlimit --nofile=52:52 brood start -c "$CONF" --timeout 60s 3>&-
 	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
 	run -0 brood why -v api
 	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]
@@ -243,7 +243,7 @@ listen = 127.0.0.1:$PORT
 take = fds
 END
 	MASTER_EXIT=
-	prlimit --nofile=70:70 broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
+	prlimit --nofile=64:64 broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	MASTER=$!
 	PIDS+=("$MASTER")
 	retry_until 20 logged 'web\.[0-9].*could not be started: .*Too many open files; raise .*LimitNOFILE'

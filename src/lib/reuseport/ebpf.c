@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/utsname.h>
@@ -22,6 +23,7 @@
 
 #define SELECT_OR_MIGRATE 40 /* BPF_SK_REUSEPORT_SELECT_OR_MIGRATE, which older headers lack */
 
+#define FDS_PLENTY    1024
 #define EACH_MAX      2 /* instructions for a classic one */
 #define COUNT_MAX     32 /* and for those that count or read a list */
 #define RANDOM_NUMBER ((uint32_t)(SKF_AD_OFF + SKF_AD_RANDOM))
@@ -300,6 +302,15 @@ ebpf_attach(int fd, const struct sock_filter *code, unsigned len)
 	return r;
 }
 
+/* A loaded program only saves time. Under a low limit, workers need its descriptors more. */
+static bool
+may_keep_programs(void)
+{
+	struct rlimit limit;
+
+	return getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max >= FDS_PLENTY;
+}
+
 void
 ebpf_resident_done(struct ebpf_resident *r)
 {
@@ -327,7 +338,7 @@ ebpf_attach_resident(struct ebpf_resident *r, int fd, const struct sock_filter *
 	/* A migration may have attached its own program in the meantime. */
 	if (error == 0)
 		error = attach_program(fd, r->program);
-	if (error < 0)
+	if (error < 0 || !may_keep_programs())
 		ebpf_resident_done(r);
 	return error;
 }
@@ -386,6 +397,14 @@ load_selector(int sockets, int count)
 	    code, sizeof(code) / sizeof(*code), BPF_PROG_TYPE_SK_REUSEPORT, SELECT_OR_MIGRATE);
 }
 
+static void
+close_selector(void)
+{
+	fd_close(&selector.program);
+	fd_close(&selector.sockets);
+	fd_close(&selector.count);
+}
+
 static int
 open_selector(void)
 {
@@ -398,8 +417,7 @@ open_selector(void)
 		r = selector.program = load_selector(selector.sockets, selector.count);
 	if (r >= 0)
 		return 0;
-	fd_close(&selector.sockets);
-	fd_close(&selector.count);
+	close_selector();
 	return r;
 }
 
@@ -410,13 +428,17 @@ ebpf_migration_end(void)
 	while (selector.len > 0)
 		(void)set_entry(
 		    selector.sockets, --selector.len, NULL); /* a closed one has left by itself */
+	if (!may_keep_programs())
+		close_selector();
 }
 
 int
 ebpf_migration_begin(int fd, const int *readers, unsigned len)
 {
-	int r;
+	int r = selector.program < 0 ? open_selector() : 0;
 
+	if (r < 0)
+		return r;
 	/* A socket that two workers share is listed twice, and the kernel takes it only once. */
 	for (unsigned i = 0; i < len; i++)
 		selector.len += set_entry(selector.sockets, selector.len, &readers[i]) == 0;
@@ -439,6 +461,7 @@ ebpf_can_migrate(void)
 	if (answer != UNKNOWN)
 		return answer == YES;
 	r = access("/proc/sys/net/ipv4/tcp_migrate_req", F_OK) == 0 ? open_selector() : -EPERM;
+	ebpf_migration_end();
 	if (r != -EMFILE && r != -ENFILE && r != -ENOMEM)
 		answer = r == 0 ? YES : NO;
 	return answer == YES;

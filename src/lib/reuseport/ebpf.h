@@ -60,7 +60,7 @@ void ebpf_resident_done(struct ebpf_resident *r);
 int ebpf_migration_begin(int fd, const int *readers, unsigned len);
 void ebpf_migration_end(void);
 /* Returns true if the kernel loads such a program for this process, which needs Linux 5.14. The
- * program then stays loaded, and takes three descriptors. */
+ * program then stays loaded, and takes three descriptors, unless the open file limit is below 1,024. */
 bool ebpf_can_migrate(void);
 
 #endif
