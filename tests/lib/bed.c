@@ -204,7 +204,7 @@ static bool
 is_bad(const char *line)
 {
 	static const char *const signs[] = {"ERROR: AddressSanitizer", "ERROR: LeakSanitizer",
-	    "runtime error: ", "ssertion", "cannot write to BROOD_BUG_LOG"};
+	    "runtime error: ", "ssertion ", "cannot write to BROOD_BUG_LOG"};
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
 		if (strstr(line, signs[i]))

@@ -134,7 +134,7 @@ HISTORY = {
 METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value": NUMBER}
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
-    "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "deploys?": BOOL,
+    "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "deploys?": BOOL, "node_keys?": BOOL,
     "build?": TEXT, "request_max?": COUNT,
     "apps?": List({"name": TEXT}),
 }

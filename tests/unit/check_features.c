@@ -13,6 +13,7 @@
 #include "net_support.h"
 #include "brood/commands/features.h"
 #include "lib/linux/proc.h"
+#include "lib/reuseport/ebpf.h"
 #include "skip.h"
 
 #ifndef SYS_mkdir /* aarch64 and riscv64 have only the newer call */
@@ -36,9 +37,11 @@ look(enum feature_id id)
 
 START_TEST(each_feature_has_an_answer_and_leaves_nothing)
 {
-	int before = fd_count_open();
 	pid_t children[4];
+	int before;
 
+	(void)ebpf_can_migrate(); /* keeps its program loaded */
+	before = fd_count_open();
 	for (int id = 0; id < FEATURE_MAX; id++) {
 		ck_assert_ptr_nonnull(feature_name((enum feature_id)id));
 		for (int other = 0; other < id; other++)
