@@ -575,7 +575,7 @@ other_value(const struct key *key, char *buf, size_t size)
 	    {&type_rotation, "64K"}, {&type_ready, "notify"}, {&type_codes, "7"}, {&type_rate, "7/7m"},
 	    {&type_probe, "http:/"}, {&type_patterns, "*.c"}, {&type_times, "@daily"},
 	    {&type_names, "other"}, {&type_paths, "/tmp"}, {&type_ports, "7"}, {&type_percent, "7%"},
-	    {&type_offer, "127.0.0.1:7"}};
+	    {&type_offer, "127.0.0.1:7"}, {&type_integer, "7"}};
 	const char *value = key->sample;
 
 	for (size_t i = 0; i < sizeof(by_type) / sizeof(*by_type); i++)
