@@ -162,3 +162,18 @@ END
 	fact_is primary true
 	node -e "require('net').connect('s', process.exit)"
 }
+
+@test "a primary keeps a socket that it opens late, in a private directory" {
+	need_root
+	mkdir -m 700 private
+	cat > late.js << END
+process.on('SIGUSR2', () => require('net').createServer().listen('$T/shop/private/s'));
+setInterval(() => {}, 1000);
+process.send('ready');
+END
+	app "script: 'late.js', wait_ready: true"
+	deploy
+	brood signal web USR2
+	retry_until 20 test -S private/.s.brood
+	brood delete web
+}

@@ -188,7 +188,8 @@ is_temporary(const struct launch *la, pid_t pid, const char *path)
 			return true;
 	(void)snprintf(copy, sizeof(copy), "%s", path);
 	dir = dirname(copy);
-	return strcmp(dir, la->directory) != 0 && stat(dir, &st) == 0 && (st.st_mode & 077) == 0;
+	return !la->app->node_primary && strcmp(dir, la->directory) != 0 && stat(dir, &st) == 0 &&
+	       (st.st_mode & 077) == 0;
 }
 
 /* A port that is only left over from before a restart says nothing about the new release. */
@@ -206,13 +207,14 @@ has_tcp_port(struct loop *l, const struct launch *own)
 	return false;
 }
 
-/* A worker can be ready with its first socket, while the same process is still opening the others. */
+/* A worker can be ready with its first socket, while the same process is still opening the others. A
+ * Node.js primary may open one at any time, as a cluster worker may. */
 bool
 unixserver_is_opening(struct loop *l, const struct worker *w, pid_t pid)
 {
 	const struct proc *p = procs_find(l, w->id);
 
-	return w->state == WORKER_STARTING ||
+	return w->state == WORKER_STARTING || (worker_serves(w) && pid == procs_find_primary(w)) ||
 	       (worker_serves(w) && p && p->leases && p->leases->pid == pid &&
 	           clock_now_us() < w->ready_us + CORE_SHOW_MS * UINT64_C(1000));
 }
@@ -224,12 +226,11 @@ is_address(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 	const struct conf_app *app = la->app;
 	/* A Node.js primary keeps every socket that it would keep as a cluster worker. */
 	bool is_server =
-	    pid == procs_find_primary(w) ||
-	    (app->handover != HANDOVER_AFTER && !has_tcp_port(l, la) && is_main_program(w, pid));
+	    pid == procs_find_primary(w) || (!w->shown.takes && app->handover != HANDOVER_AFTER &&
+	                                        !has_tcp_port(l, la) && is_main_program(w, pid));
 
-	return unixserver_is_opening(l, w, pid) && !w->shown.takes && app->listen_len == 0 &&
-	       !app->listen_none && !app->schedule.text && is_server &&
-	       !is_temporary(la, pid, path);
+	return unixserver_is_opening(l, w, pid) && app->listen_len == 0 && !app->listen_none &&
+	       !app->schedule.text && is_server && !is_temporary(la, pid, path);
 }
 
 /* --- listeners -------------------------------------------------------------------------------- */
