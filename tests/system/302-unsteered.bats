@@ -113,3 +113,17 @@ only_answer_is() {
 	log_has 'warn.*no check reached it'
 	stop_master
 }
+
+@test "a metrics port that opens first does not fail the check" {
+	free_port
+	cat - server.py > both.py <<- END
+		import http.server, threading
+		metrics = http.server.HTTPServer(("127.0.0.1", $PORT), http.server.BaseHTTPRequestHandler)
+		threading.Thread(target=metrics.serve_forever).start()
+	END
+	mv both.py server.py
+	web_conf '' 'workers = 1' 'ready = http:/'
+	start_master
+	all_ready
+	stop_master
+}

@@ -683,6 +683,17 @@ dial_worker(struct probe *p, const struct aim *aim)
 	    !path ? 0 : p->fn ? time_left_ms(p) : p->timeout_ms, on_dial, p, &p->dial);
 }
 
+/* The first port that a program opens may only serve metrics. */
+static bool
+has_ambiguous_port(const struct launch *la)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		n += la->listeners[i]->kind == LISTEN_TCP && la->listeners[i] != la->offer;
+	return la->app->listen_len == 0 && n > 1;
+}
+
 static void
 dial_shared(struct probe *p, struct aim *aim)
 {
@@ -871,7 +882,8 @@ dial(struct probe *p)
 		watch(p);
 		return;
 	}
-	if (p->kind == PROBE_HTTP && !aim.listener && aim.worker->generation->plan.lacks_steering) {
+	if (p->kind == PROBE_HTTP && !aim.listener && aim.worker->generation->plan.lacks_steering &&
+	    !has_ambiguous_port(aim.worker->generation->launch)) {
 		dial_shared(p, &aim);
 		return;
 	}
