@@ -17,7 +17,8 @@ struct str;
 /* Appends each finding with its details and advice, and then the request that has waited longest. app is from
  * the status. why, which may be NULL, is the result of "why", with lasterror_read_log() as its "details".
  * shows_slots: the caller explains each slot, so findings about one are left out. */
-void diagnosis_add_findings(struct str *out, const json_t *app, const json_t *why, bool shows_slots);
+void diagnosis_add_findings(
+    struct str *out, const json_t *app, const json_t *why, bool shows_slots);
 /* Appends the failure of the release command, and the last crash, each with its error. */
 void diagnosis_add_failures(struct str *out, const json_t *why);
 
