@@ -43,6 +43,8 @@ int napi_has_named_property(void *env, void *object, const char *name, bool *ret
 int napi_set_named_property(void *env, void *object, const char *name, void *value);
 int napi_create_function(void *env, const char *name, size_t len,
     void *(*fn)(void *env, void *call), void *arg, void **ret);
+int napi_create_external_arraybuffer(void *env, void *data, size_t len,
+    void (*finalize)(void *env, void *data, void *arg), void *arg, void **ret);
 int napi_create_double(void *env, double number, void **ret);
 int napi_open_handle_scope(void *env, void **ret);
 int napi_close_handle_scope(void *env, void *scope);
@@ -54,6 +56,7 @@ static struct {
 	uv_loop_t *loop;
 	uv_prepare_t prepare;
 	int64_t turn_began_ns, longest_turn_ns; /* in busy time, since take_longest_turn() */
+	uint8_t has_responded; /* JavaScript sets this, which costs less than a native call */
 	bool is_cluster_worker, is_ending;
 } node;
 
@@ -148,16 +151,6 @@ take_longest_turn(void *env, void *call)
 	return ms;
 }
 
-/* noteResponse() */
-static void *
-note_response(void *env, void *call)
-{
-	(void)env;
-	(void)call;
-	loopwatch_progress();
-	return NULL;
-}
-
 static void
 on_prepare(uv_prepare_t *prepare)
 {
@@ -170,6 +163,10 @@ on_call(void *isolate)
 {
 	(void)isolate;
 	loopwatch_enter();
+	if (node.has_responded) {
+		node.has_responded = 0;
+		loopwatch_progress();
+	}
 }
 
 /* The thread must not use the isolate once Node.js has disposed of it. */
@@ -189,7 +186,7 @@ napi_register_module_v1(void *env, void *exports)
 	    .idle_ns = loop_idle_ns,
 	    .capture = request_stack,
 	    .may_report = is_the_worker};
-	void *function;
+	void *function, *buffer;
 
 	if (node.env || napi_get_uv_event_loop(env, &node.loop) != 0)
 		return exports;
@@ -206,7 +203,7 @@ napi_register_module_v1(void *env, void *exports)
 	node.turn_began_ns = loopwatch_busy_ns();
 	if (napi_create_function(env, NULL, 0, take_longest_turn, NULL, &function) == 0)
 		(void)napi_set_named_property(env, exports, "takeLongestTurnMs", function);
-	if (napi_create_function(env, NULL, 0, note_response, NULL, &function) == 0)
-		(void)napi_set_named_property(env, exports, "noteResponse", function);
+	if (napi_create_external_arraybuffer(env, &node.has_responded, 1, NULL, NULL, &buffer) == 0)
+		(void)napi_set_named_property(env, exports, "hasResponded", buffer);
 	return exports;
 }

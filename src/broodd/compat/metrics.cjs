@@ -28,7 +28,7 @@ const {cpuUsage, hrtime, memoryUsage, pid} = process;
 const channels = [];
 const servers = new Set();
 let fifo = -1;
-let noteResponse;
+let hasResponded;		/* one byte, shared with the addon */
 let requests = 0;
 let errors = 0;
 
@@ -248,7 +248,7 @@ function isProbe(headers) {
 
 function count(request, status) {
 	requests++;
-	noteResponse?.();
+	hasResponded[0] = 1;
 	if (status >= 500 && status <= 599) {
 		errors++;
 		failed = {request, status: Number(status)};
@@ -333,7 +333,7 @@ function beginIfServer(delayMs) {
  * realpathSync() looks at the result of the last stat call, and stops following links if that was a FIFO. */
 exports.start = (path, isWrapped, listResponses, addon) => {
 	takeLongestTurnMs = addon?.takeLongestTurnMs;
-	noteResponse = addon?.noteResponse;
+	hasResponded = new Uint8Array(addon?.hasResponded ?? 1);
 	responsesOf = listResponses;
 	fifo = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
 	subscribe('net.server.socket', guarded(onConnection));

@@ -73,7 +73,7 @@ void loopwatch_stop(void);
 int64_t loopwatch_turn(void);
 void loopwatch_enter(void);
 void loopwatch_sleep(void);
-/* Call this for each response. A turn that answers many requests is not blocked, but it accepts no connection. So
+/* Call this after a response. A turn that answers many requests is not blocked, but it accepts no connection. So
  * this restarts a turn that has lasted for a quarter of LOOPWATCH_BLOCKED_MS. From the second restart on, it also
  * sends BROOD_BLOCKED=0. */
 void loopwatch_progress(void);
