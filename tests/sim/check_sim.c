@@ -31,7 +31,8 @@ static const uint64_t once_wrong[] = {210371, 269666, 30043603, 30128863, 301289
     84034677, 84042252, 84049882, 3445, 84095992};
 /* Seeds that find the rarest of the planted bugs. Running them early only saves time in bugs.tap. */
 static const uint64_t shortcuts[] = {
-    104, 297, 306, 352, 381, 389, 407, 492, 506, 517, 524, 553, 584, 883, 1032, 1104, 1213, 2044, 7444};
+    104, 297, 306, 352, 381, 389, 407, 492, 506, 517, 524, 553, 584, 883, 1032, 1104, 1213, 2044, 7444,
+    2113444};
 
 static unsigned test_number, failures;
 
