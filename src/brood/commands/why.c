@@ -533,8 +533,8 @@ sum_up(const struct cli *cli, const json_t *app, const json_t *why)
 	return rows + print_sandbox_problems(cli, why) > 0;
 }
 
-/* Adds an app without findings to groups, which maps a label to a list of names. That nothing is wrong is known
- * only if brood sees the app's responses or checks its health. */
+/* Adds an app without findings to groups, which maps a label to a list of names. brood can call an app healthy
+ * only if it sees the app's responses or checks its health. */
 static void
 add_to_group(json_t *groups, const json_t *app, bool has_details)
 {

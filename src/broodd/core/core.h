@@ -51,9 +51,9 @@ struct core;
 #define CORE_LATE_MS            2000 /* a deadline missed by this much: we were stopped (M4) */
 #define CORE_FORGIVEN_MS \
 	60000 /* an idle master may have stood still for so much longer than it knows */
-#define CORE_HOLD_OFF_MS      500 /* nobody starts for so long: clients shall try again */
+#define CORE_HOLD_OFF_MS      500 /* clients should retry if no worker starts this soon */
 #define CORE_BLOCKED_LEASE_MS 5000 /* a blocked worker repeats its report every second */
-#define CORE_STALL_LONG_MS    1000 /* the log tells of a stall that lasts so long */
+#define CORE_STALL_LONG_MS    1000 /* a stall of this length is logged */
 #define CORE_MEASURE_MS       10000 /* between two measurements of memory */
 #define CORE_FIRST_MEASURE_MS 1000 /* from a worker's readiness */
 #define CORE_NEAR_LIMIT_PART  20 /* a worker within 1/20 of a limit is near it */

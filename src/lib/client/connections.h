@@ -25,7 +25,8 @@ void connections_add(const struct instance *items, size_t len, struct connection
 /* Stops counting. The meter can be used again. */
 void connection_meter_done(struct connection_meter *meter);
 
-/* These take an app's status, from a master that usage_is_visible(). See FINDINGS in brood(1) for the results. */
+/* These functions take an app's status; usage_is_visible() must be true for its master.
+ * See FINDINGS in brood(1) for the results. */
 /* Returns a new "clients" object, or NULL if no client has been waiting for a second. */
 json_t *connections_count_clients(const json_t *app, const struct port_sockets *all);
 /* Returns a new "peers" object, or NULL if no readable process of the app has an outgoing connection. */

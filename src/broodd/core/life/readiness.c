@@ -423,7 +423,7 @@ fail_late(struct worker *w, enum gap gap)
 	ready_fail(w, CAUSE_READY_TIMEOUT, text);
 }
 
-/* Without steering, other workers may accept every check. One that does arrive sets probe_error. */
+/* Without steering, other workers may accept every check. A check that reaches w sets probe_error. */
 static bool
 is_out_of_reach(const struct worker *w)
 {

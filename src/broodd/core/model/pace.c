@@ -30,7 +30,7 @@ pace_best(const struct app *a)
 	return best;
 }
 
-/* Under light traffic, a hung worker is not passed over for a long time. Its short queue must not
+/* Under light traffic, steering takes a long time to skip a hung worker. Its short queue must not
  * attract clients whenever the others are busy for a moment. If they could never be moved away, it is
  * the last choice. */
 unsigned

@@ -37,7 +37,7 @@ find_busy(const struct slot *s)
 }
 
 /* Returns true if the app's only operation is a start that has no client, and is waiting for another app or for the
- * next attempt of its release command. That lasts as long as the outage, and the snapshot carries it. */
+ * next attempt of its release command. The wait lasts for the whole outage, so the snapshot saves it. */
 static bool
 only_awaits_retry(const struct app *a)
 {
