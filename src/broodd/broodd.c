@@ -2,6 +2,35 @@
  * broodd: the master. This file reads the command line, prepares the process (signals, run directory,
  * lock) and hands over to the loop. Before the first worker an error is one clear line and an exit code
  * of sysexits(3).
+ *
+ * Internal options, for brood(1) and the master itself:
+ *
+ *   --adhoc                   the configuration came from a command line
+ *   --background              save the instance in the state directory, and write its log there
+ *   --deploy                  start even a rejected release, and try migrations only once
+ *   --keep-trying             treat the start as a boot, and keep retrying apps that fail
+ *   --run                     started by `brood run`; see SIGNALS in broodd(8)
+ *   --dev                     leave routine events out of the log
+ *   --watch                   default to `watch = auto`, except for jobs and databases
+ *   --terminal                default to `terminal = yes`
+ *   --save NAME               read an instance's settings from standard input, and save them
+ *   --only APP                start only this app and its dependencies
+ *   --apps APP,...            load only these apps and their dependencies, also at each reload
+ *   --json                    also report a failed start on standard output, as JSON
+ *   --ready-fd N              see START PROTOCOL in brood-protocol(7)
+ *   --context APP             print the app's environment, and exit
+ *   --dump-secrets            like -T, but without masking values
+ *   --list-signals            print the signal table, separated by tabs
+ *   --stop-orphans            stop the workers that a killed master left behind, and exit
+ *   --check-record            check whether this binary can restore the snapshot on standard input
+ *   --take-over N             finish an upgrade from the snapshot on descriptor N
+ *   --succeed N               recover from a crash, using the keeper on descriptor N
+ *   --log-writer PATH         append standard input to PATH
+ *   --log-rotation TEXT       the log writer's rotation settings
+ *   --log-service NAME        send standard input to syslog or the journal
+ *   --deputy                  run as the fork server
+ *   --keeper                  run as the keeper
+ *   --watcher DIR PATTERN...  run as the file watcher
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,8 @@
 /*
  * acceptqueue: decides when an accept queue moves to other workers.
+ *
+ * At a traffic peak, a worker that becomes free takes over the queue that has been stuck the longest.
+ * A worker that falls far behind gets no new clients, and its queue moves even to busy workers.
  */
 #ifndef BROOD_CORE_ACCEPTQUEUE_H
 #define BROOD_CORE_ACCEPTQUEUE_H
