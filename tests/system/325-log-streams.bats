@@ -1,4 +1,4 @@
-# log_err and log_time, with the commands and settings that work with log.
+# log_err, log_copy and log_time, with the commands and settings that work with log.
 
 load ../lib/common
 
@@ -47,6 +47,41 @@ logs_have() {
 	[ "$(brood logs web --err --since "$(sed -n '2s/ .*//p' b/err)")" = "web.0 | bad two" ]
 	brood flush web
 	[ -z "$(cat a/out b/err)" ]
+}
+
+@test "log_copy gets both streams and is flushed, and logs shows each line once" {
+	start_app log=file:out log_err=file:err log_copy=all
+	echo one > say
+	file_has all 'web.0 out good one$'
+	file_has all 'web.0 err bad one$'
+	file_has out 'good one'
+	file_has err 'bad one'
+	[ "$(brood logs web | wc -l)" = 2 ]
+	brood flush web
+	[ ! -s all ]
+	brood upgrade -i web
+	echo two > say
+	retry_until 20 sh -c '[ "$(cat out err all | grep -c two)" = 4 ]'
+	brood shutdown -i web
+	[ "$(brood logs web | wc -l)" = 2 ]
+	brood flush web
+	[ ! -s all ]
+}
+
+@test "log_copy loses no line of a flood, and duplicates none if it is also the log" {
+	echo 'seq 900000 >&2; echo out; exec sleep 1000' > app.sh
+	start_app log=file:all log_err=file:err log_copy=all log_lines=raw log_overflow=block
+	file_has all '^900000$'
+	file_has all '^out$'
+	grep -v out all | cmp - <(seq 900000)
+	[ "$(grep -c out all)" = 1 ]
+}
+
+@test "an app runs even if log_copy cannot be opened" {
+	start_app log=file:out log_copy=missing/all
+	echo one > say
+	file_has out 'good one'
+	file_has "$BROOD_STATE_DIR/web.log" 'without log_copy: .*missing'
 }
 
 @test "the error file is rotated, read back and flushed, and JSON stays in UTC" {

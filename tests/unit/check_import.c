@@ -1447,6 +1447,8 @@ static const struct {
     {"{script: 'server.js', shutdown_with_message: true}", "take = node\n!" PRIMARY, ""},
     {"{script: 'server.js', min_uptime: '1h'}", "ready = auto\nnotes 0", "ready = uptime:1h"},
     {"{script: 'server.js', min_uptime: '1m'}", "ready = uptime:1m", ""},
+    {"{script: 'server.js', out_file: '/o', error_file: '/e', log_file: '/all'}",
+        "log = file:/o\nlog_err = file:/e\nlog_copy = /all\nnotes 0", "!log_copy = /all"},
     {"{script: 'node server.js'}", PRIMARY "!" LOGS, ""},
     {"{" NPM "}", AS_IS "take = fds\n!" LOGS, UNWRAPPED},
     {"{" NPM ", exec_mode: 'cluster'}", UNWRAPPED "take = node\n!" LOGS, ""},

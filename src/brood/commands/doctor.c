@@ -408,6 +408,7 @@ look_at_logs(struct doctor *d, const struct conf *conf)
 	for (size_t i = 0; i < conf->apps_len; i++) {
 		look_at_log(d, conf->apps[i]->log_path);
 		look_at_log(d, conf->apps[i]->log_err_path);
+		look_at_log(d, conf->apps[i]->log_copy);
 	}
 }
 

@@ -170,7 +170,8 @@ find_obstacle(const struct fileapps *fa, const struct fileapp *app)
 static int
 deploy_text(const struct cli *cli, struct target *t, const char *text)
 {
-	static const char *const unknown[] = {"node_primary=", "node_log_rejections=", NULL};
+	static const char *const unknown[] = {
+	    "node_primary=", "node_log_rejections=", "log_copy=", NULL};
 	struct str plain = {0};
 	struct err e = {0};
 	int code;

@@ -273,7 +273,9 @@ log_to(struct pm2 *p, const char *name, const char *key, const char *path)
 	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
 	                            : import_path(p->directory, path);
 	KEY(p, "PM2 creates the directory of a log file", "log_mkdir", "yes");
-	if (full)
+	if (full && strcmp(key, "log_copy") == 0)
+		draft_text(&p->im->draft, &at, pm2_from(p, name, NULL, NULL), key, full);
+	else if (full)
 		import_log(p->im, &at, pm2_from(p, name, NULL, NULL), key, full);
 	p->im->draft.failed |= !full;
 	mem_free(full);
@@ -285,7 +287,7 @@ note_unwritten(struct pm2 *p, const char *name, const char *path, const char *wr
 {
 	if (is_file(path) && strcmp(path, written) != 0)
 		NOTE(p, name, "`brood logs` shows both streams, or one with --out or --err",
-		    "this file is not written: brood writes each line to one file only");
+		    "this file is not written, because another log file has its lines");
 }
 
 void
@@ -309,7 +311,10 @@ pm2_add_log(struct pm2 *p)
 	}
 	if (out) {
 		log_to(p, "out_file", "log", out);
-		note_unwritten(p, "log_file", both, out);
+		if (p->im->is_direct && is_file(both))
+			log_to(p, "log_file", "log_copy", both);
+		else
+			note_unwritten(p, "log_file", both, out);
 	}
 	if (err ? !out || strcmp(err, out) != 0 : is_nowhere(out))
 		log_to(p, "error_file", "log_err", err);

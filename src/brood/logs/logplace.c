@@ -69,12 +69,13 @@ logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1])
 	mem_free(path);
 }
 
-/* own: the file that "inherit" means, or NULL. stream: NULL if both go there. */
+/* own: the file that "inherit" means, or NULL. */
 static void
 add_place(json_t *places, const struct saved *s, const struct conf_app *app, const char *own,
-    const char *stream)
+    enum conf_output output)
 {
-	struct conf_log log = conf_app_log(app, stream && strcmp(stream, "err") == 0);
+	const char *const streams[CONF_OUTPUTS] = {app->log_err_set ? "out" : NULL, "err", "copy"};
+	struct conf_log log = conf_app_log(app, output);
 	struct str path = {0};
 
 	if (log.kind == LOG_TO_FILE && *log.path != '/' && s->directory)
@@ -84,7 +85,7 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 	if (path.len > 0 && !str_failed(&path))
 		(void)json_array_append_new(
 		    places, json_pack("{s:o, s:o, s:s*, s:o*}", "app", json_shown(app->name),
-		                "path", json_shown(path.data), "stream", stream, "raw",
+		                "path", json_shown(path.data), "stream", streams[output], "raw",
 		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL));
 	str_free(&path);
 }
@@ -99,9 +100,10 @@ logplace_of_saved(const struct saved *s)
 	for (size_t i = 0; conf && i < conf->apps_len; i++) {
 		const struct conf_app *app = conf->apps[i];
 
-		add_place(places, s, app, own, app->log_err_set ? "out" : NULL);
+		add_place(places, s, app, own, CONF_OUT);
 		if (app->log_err_set)
-			add_place(places, s, app, own, "err");
+			add_place(places, s, app, own, CONF_ERR);
+		add_place(places, s, app, own, CONF_COPY);
 	}
 	if (!conf && own)
 		(void)json_array_append_new(places, json_pack("{s:o}", "path", json_shown(own)));

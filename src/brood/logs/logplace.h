@@ -11,7 +11,8 @@
 struct saved;
 
 /* Returns an array of objects with "app", "path" and perhaps "stream", as in the result of the method `logs`.
- * An app with log_lines = raw has a member "raw" as well. Apps that write to no file are left out.
+ * An app with log_lines = raw has a member "raw" as well, and the stream of log_copy is "copy". Apps that
+ * write to no file are left out.
  *
  * If the configuration cannot be read, the array has the file that logplace_own_file() returns, without
  * an app. */

@@ -199,7 +199,7 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	};
 	int r;
 
-	if (app && wanted && strcmp(app, wanted) != 0)
+	if ((app && wanted && strcmp(app, wanted) != 0) || strcmp(row.stream, "copy") == 0)
 		return CLI_OK;
 	/* Leaves out a deleted namesake, unless the user asks for that time. */
 	if (!cli->since && !cli->until &&

@@ -66,9 +66,9 @@ status_of(const json_t *app, const json_t *slot)
 }
 
 static json_t *
-log_path_of(const struct instance *in, const struct conf_app *conf, bool is_stderr)
+log_path_of(const struct instance *in, const struct conf_app *conf, enum conf_output output)
 {
-	struct conf_log log = conf_app_log(conf, is_stderr);
+	struct conf_log log = conf_app_log(conf, output);
 	char *own = log.kind == LOG_TO_INHERIT ? logplace_own_file(in->name) : NULL;
 	json_t *path = json_shown(log.kind == LOG_TO_FILE ? log.path : own ? own : "/dev/null");
 
@@ -91,7 +91,7 @@ describe_slot(const struct instance *in, const struct conf_app *conf, const json
 	           generation = number_of(app, "generation");
 
 	/* clang-format off */
-	return json_pack("{sI ss s{sI sI} s{ss ss ss ss so so so so so sI sI sI sb sb}}",
+	return json_pack("{sI ss s{sI sI} s{ss ss ss ss so so so so so so* sI sI sI sb sb}}",
 	    "pid", number_of(worker, "pid"), "name", name,
 	    "monit", "memory", number_of(worker, "rss_bytes"),
 	        "cpu", uptime_ms > 0 ? 100 * number_of(worker, "cpu_ms") / uptime_ms : 0,
@@ -100,8 +100,9 @@ describe_slot(const struct instance *in, const struct conf_app *conf, const json
 	        "exec_interpreter", json_shown(is_interpreted ? program : "none"),
 	        "pm_exec_path", json_shown(*script ? script : program),
 	        "pm_cwd", json_shown(conf->directory ? conf->directory : "/"),
-	        "pm_out_log_path", log_path_of(in, conf, false),
-	        "pm_err_log_path", log_path_of(in, conf, true),
+	        "pm_out_log_path", log_path_of(in, conf, CONF_OUT),
+	        "pm_err_log_path", log_path_of(in, conf, CONF_ERR),
+	        "pm_log_path", conf->log_copy ? json_shown(conf->log_copy) : NULL,
 	        "pm_uptime", (json_int_t)clock_wall_ms() - uptime_ms,
 	        "restart_time", number_of(slot, "restarts") + (generation > 0 ? generation - 1 : 0),
 	        "instances", number_of(app, "workers"),

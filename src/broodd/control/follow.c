@@ -296,28 +296,32 @@ add_log_file(
 	str_free(&masked);
 }
 
-/* Returns the log files of the apps, for clients that want older lines than the master has. */
+/* Returns the log files of the apps, for clients that want older lines than the master has. With `all`, it
+ * includes raw logs and copies. */
 static json_t *
-files_to_json(const struct client *c, const char *only, bool raw_too)
+files_to_json(const struct client *c, const char *only, bool all)
 {
 	struct loop *l = c->control->loop;
 	json_t *files = json_array();
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
-		char *out, *err;
+		char *out, *err, *copy;
 
 		if (only[0] != '\0' && strcmp(only, a->name) != 0)
 			continue;
-		out = output_app_file(l->output, a->name, false, raw_too);
-		err = output_app_file(l->output, a->name, true, raw_too);
+		out = output_app_file(l->output, a->name, CONF_OUT, all);
+		err = output_app_file(l->output, a->name, CONF_ERR, all);
+		copy = all ? output_app_file(l->output, a->name, CONF_COPY, true) : NULL;
 		if (out && err && strcmp(out, err) == 0) {
 			add_log_file(c, files, a->name, out, NULL);
 		} else {
 			add_log_file(c, files, a->name, out, "out");
 			add_log_file(c, files, a->name, err, "err");
 		}
+		add_log_file(c, files, a->name, copy, NULL);
 		mem_free(out);
 		mem_free(err);
+		mem_free(copy);
 	}
 	return files;
 }

@@ -768,8 +768,8 @@ gather(const struct launch *la, int r, const struct err *part, struct err *e, in
 static int
 check_log(struct launch *la, struct err *e)
 {
-	for (int i = 0; i < 2; i++) {
-		struct conf_log log = conf_app_log(la->app, i == 1);
+	for (int i = CONF_OUT; i <= CONF_ERR; i++) {
+		struct conf_log log = conf_app_log(la->app, i);
 		int r = log.kind == LOG_TO_FILE ? logwriter_test(log.path, e) : 0;
 
 		/* output_app_prepare() creates the directory; a check changes nothing. */

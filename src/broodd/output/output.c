@@ -161,7 +161,7 @@ set_master_log(struct output *o, const struct conf *conf, struct sink *sink)
 static void
 app_free(struct output_app *a)
 {
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < CONF_OUTPUTS; i++) {
 		sink_unref(a->sinks[i]);
 		sink_unref(a->next_sinks[i]);
 	}
@@ -237,7 +237,8 @@ output_free(struct output *o)
 	log_set_sink(NULL, NULL);
 	o->master = NULL;
 	for (struct output_app *a = o->apps; a; a = a->next)
-		a->sinks[0] = a->sinks[1] = a->next_sinks[0] = a->next_sinks[1] = NULL;
+		for (int i = 0; i < CONF_OUTPUTS; i++)
+			a->sinks[i] = a->next_sinks[i] = NULL;
 	HANDLES_CLOSE(sink_set_handle_closed, &o->set, &o->rest);
 	sink_set_done(&o->set, written ? LAST_LINES_MS : STUCK_WRITER_MS);
 }
@@ -285,7 +286,7 @@ output_app_error(const struct output *o, const char *app, const char **ret_log)
 	/* The status asks about every app, and the search is linear. */
 	const struct output_app *a = o->set.had_error ? find_app(o, app) : NULL;
 
-	for (int i = 0; a && i < 2; i++) {
+	for (int i = 0; a && i < CONF_OUTPUTS; i++) {
 		if (a->sinks[i] && a->sinks[i]->error < 0) {
 			*ret_log = logproc_name(a->sinks[i]->proc);
 			return a->sinks[i]->error;
@@ -329,7 +330,7 @@ static void
 drop_prepared(struct output *o, struct output_app *a)
 {
 	a->is_prepared = false;
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < CONF_OUTPUTS; i++) {
 		sink_unref(a->next_sinks[i]);
 		a->next_sinks[i] = NULL;
 	}
@@ -341,7 +342,7 @@ int
 output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
 {
 	struct output_app *a = find_app(o, conf->name);
-	struct sink *sinks[2] = {NULL, NULL};
+	struct sink *sinks[CONF_OUTPUTS] = {NULL};
 	struct conf_log log = {0};
 	int err = 0;
 
@@ -349,16 +350,22 @@ output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
 		a = add_app(o, conf->name);
 	if (!a)
 		return err_set(e, -ENOMEM, "out of memory");
-	for (int i = 0; i < 2 && err == 0; i++) {
-		log = conf_app_log(conf, i == 1);
+	for (int i = 0; i < CONF_OUTPUTS && err == 0; i++) {
+		log = conf_app_log(conf, i);
 		a->next_rotations[i] = rotation_of(o, log.kind, &conf->log_rotation);
 		if (log.kind == LOG_TO_FILE && conf->log_mkdir)
 			err = logwriter_make_directory(log.path, e);
 		if (err == 0)
 			err = open_sink(o, log.kind, log.path, &conf->log_rotation, i + 1,
 			    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);
+		/* No line is lost without the copy, so it must not keep the app down. */
+		if (err < 0 && i == CONF_COPY) {
+			log_error("log_refused", NULL, "%s: running without log_copy: %s", conf->name,
+			    e->text);
+			err = 0;
+		}
 	}
-	for (int i = 0; i < 2; i++) {
+	for (int i = 0; i < CONF_OUTPUTS; i++) {
 		sink_unref(a->next_sinks[i]);
 		a->next_sinks[i] = sinks[i];
 	}
@@ -384,7 +391,7 @@ output_use_prepared(struct output *o)
 		a->gone = false;
 		a->form = a->next_form;
 		a->has_local_time = a->next_has_local_time;
-		for (int i = 0; i < 2; i++) {
+		for (int i = 0; i < CONF_OUTPUTS; i++) {
 			old = a->sinks[i];
 			a->sinks[i] = a->next_sinks[i];
 			a->next_sinks[i] = old;
@@ -437,10 +444,10 @@ output_ring(const struct output *o, const char *app)
 }
 
 char *
-output_app_file(const struct output *o, const char *app, bool is_stderr, bool raw_too)
+output_app_file(const struct output *o, const char *app, enum conf_output output, bool raw_too)
 {
 	const struct output_app *a = find_app(o, app);
-	const struct sink *sink = a ? a->sinks[is_stderr] : NULL;
+	const struct sink *sink = a ? a->sinks[output] : NULL;
 	const char *path = sink && (raw_too || a->form != LOGRECORD_RAW) ? sink->path : NULL;
 	char *directory, *full = NULL;
 	size_t size;

@@ -37,11 +37,10 @@
 #include <sys/types.h>
 #include <uv.h>
 
+#include "lib/conf/conf.h"
 #include "lib/proto/lines.h"
 
 struct err;
-struct conf;
-struct conf_app;
 struct str;
 struct output;				/* everything in this folder; a master has one */
 struct output_app;			/* ring buffer and sinks of an app */
@@ -139,9 +138,10 @@ void output_source_close(struct output_source *s);
 
 /* Returns the ring buffer of an app for `logs`, or NULL if there is none. */
 struct line_ring *output_ring(const struct output *o, const char *app);
-/* Returns the absolute path of the file that one stream of an app is written to: mem_free(). NULL if it goes
+/* Returns the absolute path of the file that one output of an app is written to: mem_free(). NULL if it goes
  * elsewhere, or without raw_too if its lines do not say whose they are (log_lines = raw). */
-char *output_app_file(const struct output *o, const char *app, bool is_stderr, bool raw_too);
+char *output_app_file(
+    const struct output *o, const char *app, enum conf_output output, bool raw_too);
 /* fn is called for each new line of any app; NULL ends that. There is one subscriber, the control
  * folder, which filters the lines. */
 typedef void (*output_watch_fn)(void *arg, const char *app, const struct line_record *rec);

@@ -41,6 +41,7 @@ struct stream {
 	uint64_t show_at_ms; /* uv_now() at which it gets the rest; 0 = not planned */
 	unsigned blanks; /* empty lines that are held back */
 	uint64_t lost; /* lost lines, not reported yet */
+	uint64_t copy_lost; /* the same for log_copy */
 };
 
 struct output_source {
@@ -68,12 +69,22 @@ stream_sink(const struct stream *st)
 	return st->source->app->sinks[st->is_stderr];
 }
 
+/* Returns the sink of log_copy, unless the stream goes there anyway. */
+static struct sink *
+stream_copy_sink(const struct stream *st)
+{
+	struct sink *copy = st->source->app->sinks[CONF_COPY];
+
+	return copy == stream_sink(st) ? NULL : copy;
+}
+
 static bool
 stream_must_wait(const struct stream *st)
 {
-	const struct sink *sink = stream_sink(st);
+	const struct sink *sink = stream_sink(st), *copy = stream_copy_sink(st);
 
-	return sink && sink->full && st->source->overflow == OVERFLOW_BLOCK;
+	return ((sink && sink->full) || (copy && copy->full)) &&
+	       st->source->overflow == OVERFLOW_BLOCK;
 }
 
 /* Begins a line for a terminal or a pipe with its prefix. */
@@ -187,6 +198,20 @@ count_lost(struct stream *st, uint64_t lines)
 	st->source->dropped += lines;
 }
 
+/* Writes len bytes, which hold that many lines, to log_copy. */
+static void
+stream_copy(struct stream *st, const char *text, size_t len, uint64_t lines, bool partial)
+{
+	struct sink *copy = stream_copy_sink(st);
+	struct logrecord head;
+
+	if (!copy)
+		return;
+	head = make_head(st, st->copy_lost, len, partial);
+	st->copy_lost = sink_put_record(copy, stream_giver(st), &head, text) ? 0 : head.lost + lines;
+	sink_flush(copy);
+}
+
 /* Gives the lines that stream_to_sink() has collected to the log writer. */
 static void
 stream_end_batch(struct stream *st, bool partial)
@@ -199,8 +224,12 @@ stream_end_batch(struct stream *st, bool partial)
 	if (lines == 0 || !sink)
 		return;
 	stream_tell_lost(st, sink);
-	if (!str_failed(&o->batch))
-		set_head(st, &o->batch, 0, o->batch.len - sizeof(struct logrecord), partial);
+	if (!str_failed(&o->batch)) {
+		size_t len = o->batch.len - sizeof(struct logrecord);
+
+		set_head(st, &o->batch, 0, len, partial);
+		stream_copy(st, o->batch.data + sizeof(struct logrecord), len, lines, partial);
+	}
 	if (!stream_put(st, sink, &o->batch))
 		count_lost(st, lines);
 }
@@ -539,6 +568,7 @@ stream_skim(struct stream *st, const char *data, size_t n)
 		if (!sink_put_record(sink, stream_giver(st), &head, begin))
 			count_lost(st, lines);
 		sink_flush(sink);
+		stream_copy(st, begin, head.len, lines, false);
 	} else {
 		st->source->dropped += lines;
 	}
@@ -739,9 +769,7 @@ sources_resume(struct output *o, const struct sink *sink)
 			struct stream *st = &s->streams[i];
 			struct sink *own = stream_sink(st);
 
-			if (sink && own != sink)
-				continue;
-			if (own)
+			if (own && (!sink || own == sink))
 				stream_tell_lost(st, own);
 			stream_resume(st);
 		}

@@ -36,14 +36,14 @@ struct output_app {
 	struct output_app *next;
 	char name[49];
 	struct line_ring *ring;
-	struct sink *sinks[2];		/* for stdout, stderr; NULL = nowhere */
+	struct sink *sinks[CONF_OUTPUTS];	/* NULL = nowhere */
 	enum logrecord_form form;	/* of the lines in them */
 	bool has_local_time;
 	bool is_prepared; /* the next_ members are to take their place */
-	struct sink *next_sinks[2];
+	struct sink *next_sinks[CONF_OUTPUTS];
 	enum logrecord_form next_form;
 	bool next_has_local_time;
-	struct rotation next_rotations[2];
+	struct rotation next_rotations[CONF_OUTPUTS];
 	unsigned sources;		/* number of sources that are not freed */
 	bool gone; /* the app was removed, or is not accepted yet; free this with its last source */
 };

@@ -135,7 +135,7 @@ start(struct app_command *c, const struct app_command_spec *spec)
 	int r = passes ? 0 : open_pipes(out, err);
 
 	w.out_fd = passes ? STDOUT_FILENO : out[1];
-	w.err_fd = conf_app_log(conf, true).kind == LOG_TO_PASS ? STDERR_FILENO : err[1];
+	w.err_fd = conf_app_log(conf, CONF_ERR).kind == LOG_TO_PASS ? STDERR_FILENO : err[1];
 	if (r == 0 && spec->worker)
 		r = launch_fill_probe(c->loop, spec->launch, spec->argv, &w, &child);
 	else if (r == 0)

@@ -127,7 +127,7 @@ open_output(const struct launch *la, struct ends *x, const char **ret_what)
 		(void)!fchown(x->worker_out, uid, gid);
 		(void)!fchown(x->worker_err, uid, gid);
 	}
-	if (conf_app_log(launch_conf(la), true).kind == LOG_TO_PASS)
+	if (conf_app_log(launch_conf(la), CONF_ERR).kind == LOG_TO_PASS)
 		x->worker_err = STDERR_FILENO;
 	return r;
 }

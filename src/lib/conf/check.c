@@ -490,11 +490,10 @@ check_rotation(struct load *l, const struct raw_section *s, struct conf_log log)
 	    !rotation_equal(&master->log_rotation, &app->log_rotation))
 		other = "master";
 	for (const struct raw_section *at = l->raw.sections; at < s; at++) {
-		if (at->kind == SECTION_APP &&
-		    (writes_to(conf_app_log(at->app, false), log.path) ||
-		        writes_to(conf_app_log(at->app, true), log.path)) &&
-		    !rotation_equal(&at->app->log_rotation, &app->log_rotation))
-			other = at->text;
+		for (int i = 0; at->kind == SECTION_APP && i < CONF_OUTPUTS; i++)
+			if (writes_to(conf_app_log(at->app, i), log.path) &&
+			    !rotation_equal(&at->app->log_rotation, &app->log_rotation))
+				other = at->text;
 	}
 	if (other)
 		load_error(l, place_of_key(l, s, log.key),
@@ -506,10 +505,15 @@ check_rotation(struct load *l, const struct raw_section *s, struct conf_log log)
 static void
 check_logs(struct load *l, const struct raw_section *s)
 {
-	check_rotation(l, s, conf_app_log(s->app, false));
+	check_rotation(l, s, conf_app_log(s->app, CONF_OUT));
+	check_rotation(l, s, conf_app_log(s->app, CONF_COPY));
+	if (s->app->log_copy &&
+	    (s->app->log != LOG_TO_FILE || conf_app_log(s->app, CONF_ERR).kind != LOG_TO_FILE))
+		load_error(l, place_of_key(l, s, "log_copy"),
+		    "log_copy copies only log files; set log and log_err to file:PATH");
 	if (!s->app->log_err_set)
 		return;
-	check_rotation(l, s, conf_app_log(s->app, true));
+	check_rotation(l, s, conf_app_log(s->app, CONF_ERR));
 	if (s->app->log == LOG_TO_PASS)
 		load_error(l, place_of_key(l, s, "log_err"),
 		    "log_err needs output that passes through brood; remove log = pass");

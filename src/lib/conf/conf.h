@@ -279,6 +279,7 @@ struct conf_app {
 	bool log_err_set; /* else standard error follows `log`; see conf_app_log() */
 	enum conf_log_kind log_err;
 	char *log_err_path;
+	char *log_copy; /* path of a file that gets both streams too, or NULL */
 	bool log_mkdir;			/* missing directories of these files are created */
 	enum conf_log_time log_time;
 	struct rotation log_rotation;
@@ -420,7 +421,9 @@ conf_app_has_ready_delay(const struct conf_app *app)
 	return app->ready == READY_DELAY || app->ready == READY_UPTIME;
 }
 
-/* Where one of an app's two output streams goes. */
+enum conf_output { CONF_OUT, CONF_ERR, CONF_COPY, CONF_OUTPUTS };
+
+/* Where standard output, standard error or the copy of both goes. */
 struct conf_log {
 	const char *key; /* the key that decides this, for messages */
 	enum conf_log_kind kind;
@@ -428,9 +431,12 @@ struct conf_log {
 };
 
 static inline struct conf_log
-conf_app_log(const struct conf_app *app, bool is_stderr)
+conf_app_log(const struct conf_app *app, enum conf_output output)
 {
-	if (is_stderr && app->log_err_set)
+	if (output == CONF_COPY)
+		return (struct conf_log){
+		    "log_copy", app->log_copy ? LOG_TO_FILE : LOG_TO_NONE, app->log_copy};
+	if (output == CONF_ERR && app->log_err_set)
 		return (struct conf_log){"log_err", app->log_err, app->log_err_path};
 	return (struct conf_log){"log", app->log, app->log_path};
 }

@@ -301,7 +301,7 @@ static const char *
 find_relative_path(const char *setting)
 {
 	static const char *const heads[] = {
-	    "directory=", "dotenv=", "env_file=", "log=file:", "log_err=file:", NULL};
+	    "directory=", "dotenv=", "env_file=", "log=file:", "log_err=file:", "log_copy=", NULL};
 
 	for (const char *const *head = heads; *head; head++)
 		if (word_begins(setting, *head) && !strchr("/$\"", setting[strlen(*head)]))

@@ -36,7 +36,7 @@ struct logrecord {
 	uint32_t slot;
 	int32_t pid;
 	uint32_t len;
-	uint64_t lost; /* lines that are missing here; len is 0 then */
+	uint64_t lost; /* lines that are missing before this record */
 	uint64_t wall_ms;
 };
 
