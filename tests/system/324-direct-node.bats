@@ -118,6 +118,28 @@ prints() {
 	[[ $output == *":$PORT will wait"* ]]
 }
 
+@test "a primary finishes a long request in a reload, but does not wait for a WebSocket" {
+	need_root
+	cat > slow.js << END
+const server = require('http').createServer((request, response) => {
+	process.once('SIGURG', () => setTimeout(() => response.end('finished'), 4000));
+	require('fs').writeFileSync('busy', '');
+});
+server.on('upgrade', (request, socket) => socket.on('error', () => {}).resume());
+server.listen($PORT, '127.0.0.1', () => process.send('ready'));
+process.on('SIGINT', () => process.exit());
+END
+	app "script: 'slow.js', wait_ready: true, listen_timeout: 60000, kill_timeout: 200000"
+	deploy
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT" 8<> "/dev/tcp/127.0.0.1/$PORT"
+	printf 'GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n' >&7
+	printf 'GET / HTTP/1.0\r\n\r\n' >&8
+	retry_until 30 test -e busy
+	brood reload web --timeout 90s
+	grep finished <&8
+	exec 7>&- 8>&-
+}
+
 @test "a program that stays a worker is warned only if it uses the cluster module" {
 	brood start -a web -n 1 --set take=node --set node_primary=yes -- node server.js
 	fact_is primary false

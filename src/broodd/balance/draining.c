@@ -80,6 +80,7 @@ struct watch {
 	struct wrapped wrapped;
 	int unix_fds[CONF_LISTENERS_MAX];
 	bool watches_tcp;
+	bool blocks_successor; /* a Node.js primary that has to exit before the next one starts */
 	bool has_handler; /* the stop signal may not end the program at once */
 };
 
@@ -370,7 +371,7 @@ select_unix_listeners(struct watch *x, const struct launch *la)
 {
 	x->quiet.unix_fds = x->unix_fds;
 	x->quiet.unix_len = 0;
-	if (is_signaled_early(x, la) &&
+	if (is_signaled_early(x, la) && !x->blocks_successor &&
 	    clock_now_us() - x->began_us >= CORE_LAST_REQUESTS_MS * 1000ull)
 		return;
 	for (size_t i = 0; i < la->listeners_len; i++)
@@ -422,6 +423,15 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 	return busy <= 0;
 }
 
+/* New clients are waiting, so connections that never end, such as WebSockets, get only a short time. */
+static bool
+has_finished_http(struct watch *x)
+{
+	return x->blocks_successor &&
+	       clock_now_us() - x->began_us >= CORE_LAST_REQUESTS_MS * 1000ull &&
+	       wrapped_is_drained(&x->wrapped);
+}
+
 static void
 look_whether_quiet(struct watch *x, const struct worker *w)
 {
@@ -435,7 +445,7 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 		if (is_tcp(la->listeners[i]) && x->watches_tcp)
 			ports[len++] = la->listeners[i]->port;
 	select_unix_listeners(x, la);
-	if (len + x->quiet.unix_len == 0) {
+	if (len + x->quiet.unix_len == 0 || has_finished_http(x)) {
 		finish(x, false);
 		return;
 	}
@@ -485,6 +495,8 @@ begin_quiet(struct watch *x, const struct worker *w)
 
 	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
 	x->has_handler = !proc_has_default_action(w->pid, la->app->stop_signal);
+	x->blocks_successor = la->app->node_primary && la->app->handover == HANDOVER_AFTER &&
+	                      la->app->drain == DRAIN_AUTO;
 	x->watches_tcp = should_watch_tcp(x, w);
 	if ((la->wraps_node || la->is_node_primary) && (x->watches_tcp || la->plan.has_unix_socket))
 		wrapped_drain(&x->wrapped, w->pid);

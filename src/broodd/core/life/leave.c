@@ -243,7 +243,8 @@ leave_keeps_clients_waiting(const struct worker *w)
  *
  * Some clients of databases and queues have a request inside all the time: they wait for the next job or message.
  * So a server of which only one may run (handover = after), and which opened its port itself and handles its stop
- * signal, soon gets that signal. Otherwise it would have no time left to save its data.
+ * signal, soon gets that signal. Otherwise it would have no time left to save its data. A Node.js primary
+ * reports when its HTTP requests are done instead (balance/draining.c).
  *
  * Nothing keeps new clients from an unsteered socket, so at a peak a shutdown would wait in vain. */
 static void
@@ -252,8 +253,8 @@ step_quiet(struct worker *w, bool has_handler)
 	const struct conf_app *conf = w->generation->conf;
 	uint64_t last_us = w->app->core->now_us + CORE_LAST_REQUESTS_MS * 1000ull;
 	const struct socket_plan *plan = &w->generation->plan;
-	bool has_data =
-	    conf->handover == HANDOVER_AFTER && has_handler && w->shown.listens && is_last(w);
+	bool has_data = conf->handover == HANDOVER_AFTER && has_handler && w->shown.listens &&
+	                is_last(w) && !conf->node_primary;
 	bool may_never_end = plan->lacks_steering && !plan->has_unix_socket &&
 	                     w->app->core->shutdown != SHUTDOWN_NONE;
 
