@@ -555,6 +555,23 @@ START_TEST(closed_test_socket_does_not_excuse_a_worker_from_accepting)
 }
 END_TEST
 
+START_TEST(replacement_stops_waiting_for_an_address_that_was_closed)
+{
+	server_is_up();
+	listens(1, "tcp:*:3001");
+	configure_offered(1, 0);
+	spawned(2);
+	listens(2, "tcp:*:3000");
+	later(0);
+	accepts(2);
+	ck_assert_int_eq(current(0)->id, 1);
+	take(&(struct event){.kind = EVENT_LISTENS,
+	    .worker = 1,
+	    .listens = {.address = "tcp:*:3001", .forget = true}});
+	ck_assert_int_eq(current(0)->id, 2);
+}
+END_TEST
+
 START_TEST(program_that_moved_fails_the_rollout)
 {
 	server_is_up();
@@ -832,6 +849,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, new_worker_is_ready_when_it_listens_where_the_old_one_does);
 	tcase_add_test(t, new_worker_that_listens_and_never_accepts_fails_the_rollout);
 	tcase_add_test(t, closed_test_socket_does_not_excuse_a_worker_from_accepting);
+	tcase_add_test(t, replacement_stops_waiting_for_an_address_that_was_closed);
 	tcase_add_test(t, program_that_moved_fails_the_rollout);
 	tcase_add_loop_test(t, added_worker_with_a_decoy_is_not_ready, 0, 2);
 	tcase_add_loop_test(t, worker_with_a_decoy_is_ready_only_at_the_old_address, 0, 2);

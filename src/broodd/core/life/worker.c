@@ -273,6 +273,15 @@ worker_answer(struct worker *w)
 
 /* The worker has asked to listen, so its report of readiness will follow: it gets the whole
  * ready_timeout. */
+/* Its replacement may be waiting for nothing but that address. */
+static void
+on_closed(struct worker *w, const char *address)
+{
+	appkind_forget(w, address);
+	if (w->slot->current == w && w->slot->next)
+		ready_recall(w->slot->next);
+}
+
 static void
 on_asked(struct worker *w)
 {
@@ -385,7 +394,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		break;
 	case EVENT_LISTENS:
 		if (ev->listens.forget)
-			appkind_forget(w, ev->listens.address);
+			on_closed(w, ev->listens.address);
 		else if (ev->listens.is_decoy)
 			ready_on_decoy(w, ev->listens.address);
 		else if (ev->listens.inherited)
