@@ -70,7 +70,7 @@ logs_have() {
 
 @test "log_copy loses no line of a flood, and duplicates none if it is also the log" {
 	echo 'seq 900000 >&2; echo out; exec sleep 1000' > app.sh
-	start_app log=file:all log_err=file:err log_copy=all log_lines=raw log_overflow=block
+	start_app log=file:all log_err=none log_copy=all log_lines=raw log_overflow=block
 	file_has all '^900000$'
 	file_has all '^out$'
 	grep -v out all | cmp - <(seq 900000)

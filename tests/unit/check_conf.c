@@ -195,7 +195,6 @@ static const struct fault faults[] = {
     {"uptime beyond the timeout", APP "ready = uptime:2m\n",
         "b.conf:3:9: ready = uptime is longer than ready_timeout"},
     {"log_err with pass", APP "log = pass\nlog_err = none\n", "b.conf:4:11: log_err needs output"},
-    {"log_copy without a file", APP "log = none\nlog_copy = a\n", "b.conf:4:12: log_copy copies only"},
     {"log_err with a terminal", APP "terminal = yes\nlog_err = none\n",
         "b.conf:4:11: a terminal has no separate standard error"},
     {"one error file with two rotations",

@@ -212,7 +212,7 @@ stream_copy(struct stream *st, const char *text, size_t len, uint64_t lines, boo
 	sink_flush(copy);
 }
 
-/* Gives the lines that stream_to_sink() has collected to the log writer. */
+/* Gives the lines that stream_to_sink() has collected to the log writers. */
 static void
 stream_end_batch(struct stream *st, bool partial)
 {
@@ -221,15 +221,20 @@ stream_end_batch(struct stream *st, bool partial)
 	struct sink *sink = stream_sink(st);
 
 	o->batch_lines = 0;
-	if (lines == 0 || !sink)
+	if (lines == 0)
 		return;
-	stream_tell_lost(st, sink);
 	if (!str_failed(&o->batch)) {
 		size_t len = o->batch.len - sizeof(struct logrecord);
 
 		set_head(st, &o->batch, 0, len, partial);
 		stream_copy(st, o->batch.data + sizeof(struct logrecord), len, lines, partial);
 	}
+	if (!sink || !sink->takes_records) {
+		if (str_failed(&o->batch))
+			str_free(&o->batch);
+		return;
+	}
+	stream_tell_lost(st, sink);
 	if (!stream_put(st, sink, &o->batch))
 		count_lost(st, lines);
 }
@@ -274,9 +279,9 @@ stream_to_sink(struct stream *st, const char *text, size_t len, bool partial)
 {
 	const struct sink *sink = stream_sink(st);
 
-	if (sink && sink->takes_records)
+	if ((sink && sink->takes_records) || stream_copy_sink(st))
 		stream_to_batch(st, text, len, partial);
-	else if (sink)
+	if (sink && !sink->takes_records)
 		stream_print(st, text, len, partial);
 }
 
@@ -396,8 +401,10 @@ on_line(void *arg, const char *line, size_t len, bool partial)
 	if (is_rendered && !stream_admit(st, render_line(o, &line, &len)))
 		return;
 	stream_record(st, line, len, partial);
-	if (is_printed)
+	if (is_printed) {
+		stream_to_batch(st, line, len, partial); /* only for log_copy */
 		return;
+	}
 	if (!is_rendered && stream_is_watched(st))
 		(void)render_line(o, &line, &len);
 	stream_to_sink(st, line, len, partial);
@@ -568,10 +575,10 @@ stream_skim(struct stream *st, const char *data, size_t n)
 		if (!sink_put_record(sink, stream_giver(st), &head, begin))
 			count_lost(st, lines);
 		sink_flush(sink);
-		stream_copy(st, begin, head.len, lines, false);
 	} else {
 		st->source->dropped += lines;
 	}
+	stream_copy(st, begin, (size_t)(end - begin), lines, false);
 	stream_feed(st, end, (size_t)(data + n - end));
 }
 
@@ -687,6 +694,7 @@ stream_show_prompt(struct stream *st)
 	len = screenline_complete_length(st->splitter.buf, st->splitter.len);
 	if (stream_print_rest(st, st->splitter.buf, len, true))
 		st->shown = len;
+	stream_end_batch(st, false); /* of empty lines that were held back */
 	sink_flush(stream_sink(st));
 }
 

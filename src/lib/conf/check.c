@@ -507,10 +507,6 @@ check_logs(struct load *l, const struct raw_section *s)
 {
 	check_rotation(l, s, conf_app_log(s->app, CONF_OUT));
 	check_rotation(l, s, conf_app_log(s->app, CONF_COPY));
-	if (s->app->log_copy &&
-	    (s->app->log != LOG_TO_FILE || conf_app_log(s->app, CONF_ERR).kind != LOG_TO_FILE))
-		load_error(l, place_of_key(l, s, "log_copy"),
-		    "log_copy copies only log files; set log and log_err to file:PATH");
 	if (!s->app->log_err_set)
 		return;
 	check_rotation(l, s, conf_app_log(s->app, CONF_ERR));

@@ -477,7 +477,7 @@ const struct key schema[] = {
 	.help = "A separate destination for the workers' standard error. Takes the same values "
 		"as log."},
     {IN_APP(log_copy), .name = "log_copy", .type = &type_text, .sample = "combined.log",
-	.help = "A file that gets a copy of both streams. Requires files for log and log_err."},
+	.help = "A file that gets a copy of both standard output and standard error."},
     {IN_APP(log_time), .name = "log_time", .type = &type_choice, .choices = log_times,
 	.def = "utc",
 	.help = "Timestamps in log files: utc, or local (the master's time zone, with its "
