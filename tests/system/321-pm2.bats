@@ -64,9 +64,9 @@ enabled() {
 	pm2 stop idle.sh
 	[ "$(pm2 pid 'My Shop')" = 0 ]
 	[ "$(pm2 show 0 | awk '$2 == "status" { print $4 }')" = stopped ]
+	pm2 start idle.sh -n 'My Shop'
 	run -1 pm2 start sleep -n 'My Shop' -- 1000
 	[[ $output == *"another script"* ]]
-	pm2 start idle.sh -n 'My Shop'
 	cd /
 	pm2 restart 'My Shop' -- again
 	retry_until 10 grep 'hello again' "$T/shop/out.log"
@@ -74,6 +74,21 @@ enabled() {
 	run -1 pm2 restart 0 --name other
 	pm2 flush
 	[ ! -s "$T/shop/out.log" ]
+}
+
+@test "a stopped app is started from the new release's directory" {
+	mkdir a b
+	echo 'echo "release ${PWD##*/} $1"; exec sleep 1000' | tee a/web.sh > b/web.sh
+	(cd a && pm2 start sh -n web -- web.sh command)
+	pm2 stop web
+	(cd b && pm2 start sh -n web)
+	retry_until 10 has_logged web 'release b command'
+	pm2 stop web
+	cd a
+	run -1 pm2 start web.sh
+	pm2 start web.sh -n web -- script
+	retry_until 10 has_logged web 'release a script'
+	lists .pm_id 0
 }
 
 @test "an unsupported command or flag fails and changes nothing" {
@@ -181,6 +196,8 @@ enabled() {
 	lists '.name, .pm2_env.status' 'web online'
 	pm2 kill
 	pm2 save --force
+	run -0 pm2 resurrect
+	[[ $output == *"no saved app"* ]]
 	pm2 start apps.json
 	[ -z "$(enabled)" ]
 }

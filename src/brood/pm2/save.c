@@ -82,6 +82,9 @@ pm2_resurrect(struct pm2_call *c)
 	struct saved_list l;
 	int code = list_enabled(c, false, &l);
 
+	if (code == CLI_OK && l.len == 0)
+		cli_hint(&c->cli,
+		    "warning: no saved app to start; unlike in PM2, a deleted app does not come back");
 	if (code == CLI_OK)
 		code = fanout_run(&c->cli, &l, savedverb_boot, false);
 	saved_list_done(&l);
