@@ -1,4 +1,5 @@
 """The Python programs of tests/bench/defaults. A request for /crash kills the process.
+/sleep/MS and /compute/MS block it for that long.
 The servers take 3 s to boot if the file "slow" exists.
 
     servers.py asyncio       an event loop
@@ -17,15 +18,25 @@ import time
 HEAD = "HTTP/1.1 200 OK\r\nContent-Length: 6\r\nX-Worker: {}\r\n{}\r\nhello\n"
 
 
-def respond(request, headers=""):
-    if b" /crash " in request:
+def work(path: str) -> None:
+    kind, _, ms = path[1:].partition("/")
+    if kind == "crash":
         os._exit(1)
+    elif kind == "sleep":
+        time.sleep(float(ms) / 1000)
+    elif kind == "compute":
+        end = time.process_time() + float(ms) / 1000
+        while time.process_time() < end:
+            pass
+
+
+def respond(request, headers=""):
+    work(request.decode().partition(" ")[2].partition(" ")[0])
     return HEAD.format(os.getpid(), headers).encode()
 
 
 def wsgi(environ, start_response):
-    if environ["PATH_INFO"] == "/crash":
-        os._exit(1)
+    work(environ["PATH_INFO"])
     start_response("200 OK", [("Content-Length", "6"), ("X-Worker", str(os.getpid()))])
     return [b"hello\n"]
 

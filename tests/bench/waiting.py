@@ -26,16 +26,16 @@ WORKERS = 4
 TIMEOUT_S = 60
 SETTLE_S = 2  # for the master's startup checks
 BROOD = "brood run -n {workers} -- "
-GUNICORN = "gunicorn -b 127.0.0.1:{port} wsgi"
+GUNICORN = "gunicorn -b 127.0.0.1:{port} servers:wsgi"
 PUMA = "puma -e production -t 1:1 -b tcp://127.0.0.1:{port}"
 COMMANDS = {
     "gunicorn, brood": BROOD + GUNICORN,
     "gunicorn, own master": GUNICORN + " -w {workers}",
     "Puma, brood": BROOD + PUMA,
     "Puma, own master": PUMA + " -w {workers}",
-    "Node.js, brood": BROOD + "node app.cjs",
+    "Node.js, brood": BROOD + "node http.cjs",
     "Node.js, cluster": "node primary.cjs",
-    "Node.js, PM2": "pm2-runtime app.cjs -i {workers}",
+    "Node.js, PM2": "pm2-runtime http.cjs -i {workers}",
 }
 
 
@@ -62,12 +62,12 @@ def plan_requests(kind: str, load: int, mean_ms: float, seconds: float) -> list[
 async def fetch(port: int, request: Request) -> Answer | None:
     """Returns None if the request fails."""
     began = time.monotonic()
-    with contextlib.suppress(OSError):
+    with contextlib.suppress(OSError, EOFError):
         async with asyncio.timeout(TIMEOUT_S):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
             with contextlib.closing(writer):
                 writer.write(f"GET /{request.kind}/{request.work_ms:.3f} HTTP/1.0\r\n\r\n".encode())
-                if pid := re.search(rb"pid=(\d+)", await reader.read()):
+                if pid := re.search(rb"X-Worker: (\d+)", await reader.readuntil(b"hello\n")):
                     return Answer(int(pid[1]), (time.monotonic() - began) * 1000 - request.work_ms)
     return None
 
@@ -83,10 +83,10 @@ async def replay(port: int, requests: list[Request], delay_s: float) -> list[Ans
 
 def prepare_home(home: Path, port: int) -> dict[str, str]:
     """Fills a server's directory, and returns its environment."""
-    for source in [*(HERE / "waiting").glob("*.*"), HERE / "node/primary.cjs"]:
-        shutil.copy(source, home)
+    for source in "config.ru", "servers.py", "node/http.cjs", "node/primary.cjs":
+        shutil.copy(HERE / source, home)
     (home / "touch").touch()  # or PM2 reports its installation over the network
-    return {**os.environ, "BENCH_PORT": str(port), "APP": "app", "WORKERS": str(WORKERS),
+    return {**os.environ, "PORT": str(port), "APP": "http", "WORKERS": str(WORKERS),
             "BROOD_RUN_DIR": f"{home}/run", "BROOD_STATE_DIR": f"{home}/state",
             "PM2_HOME": str(home), "PM2_DISABLE_VERSION_CHECK": "true"}
 
@@ -141,8 +141,8 @@ async def print_table(ports: dict[str, int], kind: str, seconds: float,
 
 async def compare(options: argparse.Namespace) -> None:
     async with contextlib.AsyncExitStack() as stack:
-        ports = {}
-        for name, command in COMMANDS.items():
+        ports = {"server": options.port} if options.port else {}
+        for name, command in () if ports else COMMANDS.items():
             if shutil.which(program := command.removeprefix(BROOD).split()[0]):
                 ports[name] = await stack.enter_async_context(run_server(name))
             else:
@@ -165,6 +165,8 @@ def main() -> None:
                         help="per load, for requests that sleep; 0 skips them")
     parser.add_argument("--compute", type=float, default=15, metavar="SECONDS",
                         help="per load and server, for requests that compute; 0 skips them")
+    parser.add_argument("--port", type=int,
+                        help="measure only the server that already runs at this local port")
     options = parser.parse_args()
     if min(*options.loads, options.work_ms) <= 0:
         parser.error("--loads and --work-ms must be positive")

@@ -9,5 +9,5 @@ run lambda { |env|
     finish = cpu_ms.call + ms.to_f
     nil while cpu_ms.call < finish
   end
-  [200, {}, ["pid=#{Process.pid}"]]
+  [200, {"X-Worker" => Process.pid.to_s}, ["hello\n"]]
 }
