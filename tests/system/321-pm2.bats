@@ -81,14 +81,16 @@ enabled() {
 	echo 'echo "release ${PWD##*/} $1"; exec sleep 1000' | tee a/web.sh > b/web.sh
 	(cd a && pm2 start sh -n web -- web.sh command)
 	pm2 stop web
-	(cd b && pm2 start sh -n web)
+	(cd b && pm2 start sh -n web -- web.sh command)
 	retry_until 10 has_logged web 'release b command'
 	pm2 stop web
 	cd a
 	run -1 pm2 start web.sh
 	pm2 start web.sh -n web -- script
 	retry_until 10 has_logged web 'release a script'
-	lists .pm_id 0
+	pm2 stop web
+	(cd .. && pm2 start a/web.sh)
+	lists '.pm_id, .pm2_env.pm_cwd' "0 $PWD"
 }
 
 @test "an unsupported command or flag fails and changes nothing" {

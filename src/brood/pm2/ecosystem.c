@@ -166,17 +166,17 @@ changes_settings(const struct pm2_call *c, const json_t *app)
 	return turns_watch_off(c, app);
 }
 
-/* Adds the given flags to those that the app was started with, and replaces its workers. */
+/* Adds the flags to those that the app was started with, and replaces its workers. */
 static int
-deploy_with_flags(struct pm2_call *c, const json_t *app, json_t *given)
+deploy_with_flags(struct pm2_call *c, const json_t *app)
 {
 	json_t *flags = json_copy(json_object_get(app, "flags")), *env = pm2_env_of(app);
-	json_t *name = json_object_get(given, "name");
+	json_t *name = json_object_get(c->args.settings, "name");
 	int code = CLI_USAGE;
 
 	(void)json_object_del(flags, "autostart");
 	(void)json_object_set(flags, "cwd", json_object_get(env, "pm_cwd"));
-	if (!json_object_get(given, "instances")) { /* keeps the result of `scale` */
+	if (!json_object_get(c->args.settings, "instances")) { /* keeps the result of `scale` */
 		(void)json_object_set(flags, "instances", json_object_get(env, "instances"));
 		(void)json_object_set(flags, "exec_mode", json_object_get(env, "exec_mode"));
 	} else {
@@ -185,7 +185,7 @@ deploy_with_flags(struct pm2_call *c, const json_t *app, json_t *given)
 	if (name && !json_equal(name, json_object_get(env, "name")))
 		cli_fail(&c->cli, code, "cannot rename %s; delete it and start it again",
 		    text_of(env, "name"));
-	else if (json_object_update(flags, given) < 0 ||
+	else if (json_object_update(flags, c->args.settings) < 0 ||
 	         (turns_watch_off(c, app) && json_object_del(flags, "watch") < 0))
 		cli_fail(&c->cli, code, "%s comes from a file; edit and reload that file",
 		    text_of(env, "name"));
@@ -252,7 +252,7 @@ replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 	apps = pm2_group(workers);
 	for (size_t i = 0; (app = json_array_get(apps, i)); i++)
 		if (changes_settings(c, app))
-			code |= deploy_with_flags(c, app, c->args.settings);
+			code |= deploy_with_flags(c, app);
 		else
 			(void)json_array_append(unchanged, app);
 	if (reloads)
@@ -276,14 +276,19 @@ pm2_reload(struct pm2_call *c)
 	return replace_workers(c, c->operands, true);
 }
 
+/* A file is the same script from anywhere, but a command such as npm runs the code in its directory. */
 static bool
 is_same_script(const struct ecosystem *e, const json_t *worker)
 {
-	const char *script = draft_get_script(e->apps.draft.apps[0]);
+	const char *script = draft_get_script(e->apps.draft.apps[0]), *word = e->apps.file.file;
+	const char *directory = draft_get_key(e->apps.draft.apps[0], "directory");
+	const json_t *env = pm2_env_of(worker);
 
+	if (access(word, F_OK) != 0 && directory && strcmp(directory, text_of(env, "pm_cwd")) != 0)
+		return false;
 	if (script)
-		return strcmp(script, text_of(pm2_env_of(worker), "pm_exec_path")) == 0;
-	return strcmp(e->apps.file.file, text_of(json_object_get(worker, "flags"), "script")) == 0;
+		return strcmp(script, text_of(env, "pm_exec_path")) == 0;
+	return strcmp(word, text_of(json_object_get(worker, "flags"), "script")) == 0;
 }
 
 /* Handles `start SCRIPT` if the list already has the name. Deploy scripts stop the app, change to the new release's
@@ -292,10 +297,8 @@ static int
 start_listed(struct pm2_call *c, struct ecosystem *e, const json_t *worker)
 {
 	const char *name = e->apps.items->spelling;
-	const char *directory = draft_get_key(e->apps.draft.apps[0], "directory");
 	const json_t *env = pm2_env_of(worker);
-	bool is_same = is_same_script(e, worker),
-	     has_flags = json_object_get(worker, "flags") != NULL;
+	bool is_same = is_same_script(e, worker);
 	bool is_up =
 	    word_is(text_of(env, "status"), (const char *const[]){"online", "launching", NULL});
 
@@ -310,11 +313,7 @@ start_listed(struct pm2_call *c, struct ecosystem *e, const json_t *worker)
 		    &c->cli, CLI_FAILED, "%s is already launched; use `pm2 restart`", name);
 	if (!is_same)
 		return deploy_ecosystem(c, e);
-	if (!has_flags || !directory || strcmp(directory, text_of(env, "pm_cwd")) == 0)
-		return replace_workers(c, (const char *const[]){name, NULL}, false);
-	if (!json_object_get(e->input.app, "cwd"))
-		(void)json_object_set_new(e->input.app, "cwd", json_shown("."));
-	return deploy_with_flags(c, worker, e->input.app);
+	return replace_workers(c, (const char *const[]){name, NULL}, false);
 }
 
 static int
