@@ -140,6 +140,31 @@ END
 	exec 7>&- 8>&-
 }
 
+@test "a primary without a signal handler finishes an event stream, and a request that is not HTTP" {
+	need_root
+	cat > slow.js << 'END'
+require(process.argv[2]).createServer((input, output = input) => {
+	input.on('error', () => {}).resume();
+	if (output.writeHead)
+		output.writeHead(200, {'content-type': 'text/event-stream'});
+	output.write('begun\n');
+	process.once('SIGURG', () => setTimeout(() => output.end('finished'), 4000));
+}).listen(Number(process.argv[3]), '127.0.0.1', () => process.send('ready'));
+END
+	for module in http net; do
+		app "script: 'slow.js', args: '$module $PORT', wait_ready: true, listen_timeout: 60000, kill_timeout: 200000"
+		deploy
+		exec 8<> "/dev/tcp/127.0.0.1/$PORT"
+		printf 'GET / HTTP/1.0\r\n\r\n' >&8
+		read -r -t 30 <&8
+		cat <&8 > response &
+		exec 8>&-
+		brood reload web --timeout 90s
+		wait $!
+		grep finished response
+	done
+}
+
 @test "a program that stays a worker is warned only if it uses the cluster module" {
 	brood start -a web -n 1 --set take=node --set node_primary=yes -- node server.js
 	fact_is primary false

@@ -425,7 +425,7 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 
 /* New clients are waiting, so connections that never end, such as WebSockets, get only a short time. */
 static bool
-has_finished_http(struct watch *x)
+has_finished_requests(struct watch *x)
 {
 	return x->blocks_successor &&
 	       clock_now_us() - x->began_us >= CORE_LAST_REQUESTS_MS * 1000ull &&
@@ -445,7 +445,7 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 		if (is_tcp(la->listeners[i]) && x->watches_tcp)
 			ports[len++] = la->listeners[i]->port;
 	select_unix_listeners(x, la);
-	if (len + x->quiet.unix_len == 0 || has_finished_http(x)) {
+	if (len + x->quiet.unix_len == 0 || has_finished_requests(x)) {
 		finish(x, false);
 		return;
 	}

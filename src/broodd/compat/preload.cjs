@@ -254,6 +254,7 @@ const quiet = new WeakMap();		/* socket -> {bytes, since} */
 const otherServers = new Set();		/* those that do not speak HTTP */
 let timer = null;
 let hurry = false;
+let stopSignal = 0;		/* of a primary */
 
 /* Closes connections that have been idle for QUIET_MS. It runs right after Node has read what has
  * come, so that few requests can arrive in the moment of closing. */
@@ -297,10 +298,13 @@ function requestsAreDone() {
 	return ![...draining.keys()].some(hasRequests);
 }
 
+function isInUse(server) {
+	return server._connections > 0;
+}
+
 /* Returns true if only upgraded connections and event streams keep the process alive, and they have
  * had their time. Without any connection, it exits by itself. */
 function isOverdue() {
-	const isInUse = (server) => server._connections > 0;
 	const limit = (server) => responsesOf(server).some(Boolean) ? HURRY_STREAM_MS : HURRY_MS;
 
 	return [...draining.keys()].some(isInUse) && ![...otherServers].some(isInUse) &&
@@ -334,6 +338,10 @@ function speaksHttp(server) {
 	    typeof server.updateSettings === 'function';
 }
 
+function startSweeping() {
+	timer = timer || setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
+}
+
 /* Begins to look after the connections of a server. Returns false if it does not speak HTTP. */
 function take(server) {
 	if (draining.has(server))
@@ -350,7 +358,7 @@ function take(server) {
 		if (response && socket.parser && socket.parser.incoming === response.req)
 			follow(response, socket);
 	}
-	timer = timer || setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
+	startSweeping();
 	return true;
 }
 
@@ -425,12 +433,17 @@ function allowClose(server) {
 	};
 }
 
+/* Returns the signal's name if the app listens for it. */
+function handledSignal(number) {
+	const {signals} = require('os').constants;
+
+	return Object.keys(signals).find((key) => signals[key] === number && process.listenerCount(key) > 0);
+}
+
 /* Without servers and channel, the process would exit before its handler has run. Returns when
  * and how to ask the master for the signal, for followRequests(). */
 function awaitSignal(number) {
-	const {signals} = require('os').constants;
-	const name = Object.keys(signals).find((key) =>
-		signals[key] === number && process.listenerCount(key) > 0);
+	const name = handledSignal(number);
 	const run = () => process.send({cmd: 'NODE_CLUSTER', act: 'drained'}, () => {});
 	let arrived = false;
 	let hold;
@@ -475,9 +488,12 @@ function begin(message) {
 	process.nextTick(attempt, followRequests, awaitSignal(message.signal));
 }
 
-/* Behind a wrapper, the master has steered new connections away already. */
+/* Behind a wrapper, the master has steered new connections away already. With "hurry", the stop signal
+ * follows this report, so an app that it would kill gets as much time as a cluster worker. */
 function beginWrapped() {
 	const {Server} = require('net');
+	const isFinished = () => ![...draining.keys(), ...otherServers].some(isInUse) || isOverdue();
+	const when = hurry && !handledSignal(stopSignal) ? isFinished : requestsAreDone;
 
 	if (begun)
 		return;
@@ -487,8 +503,11 @@ function beginWrapped() {
 
 		if (server instanceof Server && take(server))
 			attempt(closeSessions, server);
+		else if (server instanceof Server)
+			otherServers.add(server);
 	}
-	followRequests({when: requestsAreDone, run: () => process.off('SIGURG', onUrgent)});
+	startSweeping();
+	followRequests({when, run: () => process.off('SIGURG', onUrgent)});
 }
 
 function onUrgent() {
@@ -678,6 +697,7 @@ function main() {
 	if (features.includes('log-rejections'))
 		attempt(logRejections);
 	hurry = features.includes('hurry');
+	stopSignal = Number(features[0]);
 	if (features.includes('drain'))
 		drainOnUrgent();
 	if (!isClusterWorker())

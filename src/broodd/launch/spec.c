@@ -368,7 +368,7 @@ add_node_option(struct scratch *s, const struct launch *la, const char *file)
 	return r;
 }
 
-/* Lists the optional features that main() in compat/preload.cjs turns on. */
+/* Lists the stop signal, and the optional features that main() in compat/preload.cjs turns on. */
 static void
 add_preload_features(struct scratch *s, const struct launch *la, const struct launch_worker *w)
 {
@@ -378,8 +378,8 @@ add_preload_features(struct scratch *s, const struct launch *la, const struct la
 	bool logs = la->app->node_log_rejections;
 
 	if (drains || warns || logs)
-		add_var(s, 0, "BROOD_NODE_FEATURES=%s,%s,%s", drains ? drain : "",
-		    warns ? "warn-cluster" : "", logs ? "log-rejections" : "");
+		add_var(s, 0, "BROOD_NODE_FEATURES=%d,%s,%s,%s", la->app->stop_signal,
+		    drains ? drain : "", warns ? "warn-cluster" : "", logs ? "log-rejections" : "");
 }
 
 /* Adds the preload script for Node, and the variables that it reads. */

@@ -271,8 +271,6 @@ worker_answer(struct worker *w)
 	action_push_worker(w, ACTION_ANSWER);
 }
 
-/* The worker has asked to listen, so its report of readiness will follow: it gets the whole
- * ready_timeout. */
 /* Its replacement may be waiting for nothing but that address. */
 static void
 on_closed(struct worker *w, const char *address)
@@ -282,6 +280,8 @@ on_closed(struct worker *w, const char *address)
 		ready_recall(w->slot->next);
 }
 
+/* The worker has asked to listen, so its report of readiness will follow: it gets the whole
+ * ready_timeout. */
 static void
 on_asked(struct worker *w)
 {
