@@ -77,6 +77,12 @@ logs_have() {
 	[ "$(grep -c out all)" = 1 ]
 }
 
+@test "log_copy is rotated even if it is the only file" {
+	echo 'seq 10000; exec sleep 1000' > app.sh
+	start_app log=none log_copy=all log_rotate=100K log_compress=no
+	retry_until 20 test -e all.1
+}
+
 @test "an app runs even if log_copy cannot be opened" {
 	start_app log=file:out log_copy=missing/all
 	echo one > say

@@ -32,7 +32,7 @@ find_need(const struct conf *c, const struct conf_app *app, const char *key, boo
 		return is_rotation(key + strlen("master.")) && !master_has_file
 		           ? "a log file: add --set master.log=file:PATH"
 		           : NULL;
-	if (is_rotation(key) && conf_app_log(app, CONF_ERR).kind == LOG_TO_FILE)
+	if (is_rotation(key) && (app->log_copy || conf_app_log(app, CONF_ERR).kind == LOG_TO_FILE))
 		return NULL;
 	if (is_rotation(key) && shares_file)
 		return rotation_equal(&app->log_rotation, &c->master.log_rotation)
