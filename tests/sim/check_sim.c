@@ -29,10 +29,6 @@ static const uint64_t once_wrong[] = {210371, 269666, 30043603, 30128863, 301289
     77001951, 77007139, 77026412, 77051712, 77054203, 77084672, 77085031, 5101, 6901, 36381, 12424,
     82000007, 17512, 83045601, 83047181, 83051831, 84000487, 84077037, 84081561,
     84034677, 84042252, 84049882, 3445, 84095992};
-/* Seeds that find the rarest of the planted bugs. Running them early only saves time in bugs.tap. */
-static const uint64_t shortcuts[] = {
-    104, 297, 306, 352, 381, 389, 407, 492, 506, 517, 524, 553, 584, 883, 1032, 1104, 1213, 2044, 7444,
-    2113444};
 
 static unsigned test_number, failures;
 
@@ -197,8 +193,6 @@ main(int argc, char **argv)
 	}
 	for (size_t i = 0; i < sizeof(once_wrong) / sizeof(once_wrong[0]) && sound; i++)
 		sound = is_sound(once_wrong[i], &cov);
-	for (size_t i = 0; i < sizeof(shortcuts) / sizeof(shortcuts[0]) && sound; i++)
-		sound = is_sound(shortcuts[i], &cov);
 	for (unsigned long seed = first; seed < first + seeds && sound; seed++)
 		sound = is_sound(seed, &cov);
 	printf("# %lu seeds from %lu on\n", seeds, first);
