@@ -34,6 +34,9 @@ AM_TESTS_ENVIRONMENT = \
 	MANDOC='$(MANDOC)'; export MANDOC; \
 	BROOD_SANITIZED='$(SANITIZE_CFLAGS)'; export BROOD_SANITIZED;
 
+# More flags for the unit tests' own code. Check's macros take six times as long to compile with -O2 as with -O0.
+tests/unit/%.o: CFLAGS += $(UNIT_TEST_FLAGS)
+
 # "make check" runs the short suite, and "make check-all" both. Plain tests look at texts, at the compiler or
 # at programs that are not ours, so a build with sanitizers leaves them out.
 SHORT_TESTS =

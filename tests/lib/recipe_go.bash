@@ -10,7 +10,7 @@ go_build() {
 	GO_BUILD=$(mktemp -d "${TMPDIR:-/tmp}/brood-go.XXXXXX")
 	chmod 0755 "$GO_BUILD"
 	cd "${top_srcdir:-$BATS_TEST_DIRNAME/../..}/contrib/recipes/$1" || return 1
-	HOME=$GO_BUILD GOCACHE=$GO_BUILD/cache GOFLAGS=-buildvcs=false go build -o "$GO_BUILD/server" .
+	HOME=$GO_BUILD GOCACHE=${GOCACHE:-$GO_BUILD/cache} GOFLAGS=-buildvcs=false go build -o "$GO_BUILD/server" .
 }
 
 teardown_file() {

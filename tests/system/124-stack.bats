@@ -269,7 +269,7 @@ listen = none"
 # that thread within a few milliseconds. Without preemption, the dump does not depend on the machine's load.
 # A garbage collection would then wait for the loop forever.
 go_web() {
-	(cd "$HANG" && GOCACHE=$T/cache go build -o "$T/server" main.go)
+	(cd "$HANG" && GOCACHE=${GOCACHE:-$T/cache} go build -o "$T/server" main.go)
 	PATH=$T/bin:$PATH web "env GODEBUG=asyncpreemptoff=1 GOGC=off GOMAXPROCS=2 $T/server $1" "${2:-}"
 	hang /
 }

@@ -9,7 +9,7 @@ RATE=100 # new connections a second: what slow servers answer beside other tests
 setup() {
 	common_setup
 	plain_build_only
-	export PYTHONDONTWRITEBYTECODE=1 GOCACHE=$BATS_FILE_TMPDIR/go GOFLAGS=-buildvcs=false
+	export PYTHONDONTWRITEBYTECODE=1 GOCACHE=${GOCACHE:-$BATS_FILE_TMPDIR/go} GOFLAGS=-buildvcs=false
 	cat > "$T/app.py" << 'END'
 async def app(scope, receive, send):
     if scope["type"] == "http":
