@@ -192,7 +192,7 @@ END
 	speakers 2
 	pid=$(worker 0)
 	say 0 '{"brood":"beat","pid":1,"slot":1,"app":"other","generation":99,"lag_us":-5,"busy":1e308,"conns":-1,"requests":1e308}'
-	retry_until 20 slot_is 0 .worker.beat.busy 1
+	retry_until 20 slot_is 0 '.worker.beat.busy == 1' true
 	[ "$(slot 0 '.worker|[.pid, .generation, .beat.lag_us, .beat.conns]|map(tostring)|join(" ")')" = "$pid 1 0 0" ]
 	[ "$(slot 0 '.worker.beat.requests <= 9007199254740992')" = true ]
 	[ "$(slot 1 .worker.beat)" = null ]
