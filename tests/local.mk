@@ -36,6 +36,7 @@ AM_TESTS_ENVIRONMENT = \
 
 # More flags for the unit tests' own code. Check's macros take six times as long to compile with -O2 as with -O0.
 tests/unit/%.o: CFLAGS += $(UNIT_TEST_FLAGS)
+tests/unit/%.o: AM_CPPFLAGS += -include $(top_srcdir)/tests/unit/mark_points.h
 
 # "make check" runs the short suite, and "make check-all" both. Plain tests look at texts, at the compiler or
 # at programs that are not ours, so a build with sanitizers leaves them out.
@@ -50,7 +51,7 @@ LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/090-load.tap $
 endif
 
 EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h \
-	tests/unit/steady_clock.h tests/portability/without-llhttp
+	tests/unit/mark_points.h tests/unit/steady_clock.h tests/portability/without-llhttp
 include tests/lib/local.mk
 # The simulator takes longer than any unit test, so it starts before them.
 include tests/sim/local.mk
