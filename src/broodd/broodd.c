@@ -17,7 +17,6 @@
  *   --only APP                start only this app and its dependencies
  *   --apps APP,...            load only these apps and their dependencies, also at each reload
  *   --json                    also report a failed start on standard output, as JSON
- *   --ready-fd N              see START PROTOCOL in brood-protocol(7)
  *   --context APP             print the app's environment, and exit
  *   --dump-secrets            like -T, but without masking values
  *   --list-signals            print the signal table, separated by tabs
