@@ -103,6 +103,7 @@ END
 	stop_master
 }
 
+# bats test_tags=plain
 @test "W3 a message with thousands of keys costs little" {
 	need python3
 	speakers 2
@@ -149,6 +150,7 @@ END
 	stop_master
 }
 
+# bats test_tags=plain
 @test "W5 a worker that does not read: oldest messages are dropped and counted" {
 	speakers 2
 	before=$(rss_kb) deaf=$(worker 1)

@@ -86,6 +86,7 @@ addresses_are() {
 	WRAPPER="env -u LD_PRELOAD" walks_alike static
 }
 
+# bats test_tags=plain
 @test "random socket calls return the same as without brood: take = bind" {
 	plain_build_only
 	three_ports
@@ -93,6 +94,7 @@ addresses_are() {
 $(walk_addresses)"
 }
 
+# bats test_tags=plain
 @test "an Asio server serves and reloads under load, in a container too" {
 	plain_build_only
 	need c++

@@ -84,7 +84,6 @@ long_system_tests = \
 	tests/system/066-rundir.bats \
 	tests/system/067-secrets.bats \
 	tests/system/247-adopted-wrappers.bats \
-	tests/system/179-comeback.bats \
 	tests/system/185-hooks.bats \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
@@ -92,6 +91,7 @@ long_plain_system_tests = \
 	tests/system/232-recipes-hosts.bats \
 	tests/system/110-ring.bats \
 	tests/system/249-installed-commands.bats \
+	tests/system/179-comeback.bats \
 	tests/system/205-stack-django.bats \
 	tests/system/206-stack-express.bats \
 	tests/system/136-reload-versus-kill.bats \
@@ -155,9 +155,9 @@ long_plain_system_tests = \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
 	tests/system/049-node-primary.bats
-# The tests that skip nothing under sanitizers.
-fully_sanitized_tests = $(shell cd $(srcdir) && \
-	grep -LE 'plain_build_only|BROOD_SANITIZED' $(short_system_tests) $(long_system_tests))
+sanitized_system_tests = $(short_system_tests) $(long_system_tests)
+# The tag marks a test that skips some or all of its checks under sanitizers.
+partly_sanitized_tests = $(shell cd $(srcdir) && grep -l 'bats test_tags=plain' $(sanitized_system_tests))
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
 SHORT_PLAIN_TESTS += $(short_plain_system_tests)
