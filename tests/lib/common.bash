@@ -164,9 +164,9 @@ launch_master() {
 	PIDS+=("$MASTER")
 }
 
-# For polled commands, in which checking for leaks and guarding globals would take most of the time.
+# For polled commands, in which the leak check would take half the time.
 without_leak_check() {
-	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0:report_globals=0 "$@"
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 "$@"
 }
 
 all_ready() {
