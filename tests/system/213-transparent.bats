@@ -64,6 +64,7 @@ addresses_are() {
 	[ "$(app | jq '.listeners | length')" = "$1" ]
 }
 
+# bats test_tags=plain
 @test "random socket calls return the same as without brood: ports of the program's own" {
 	three_ports
 	walks_alike seccomp
