@@ -1,8 +1,9 @@
 /*
  * mark_points: makes assertions cheap in long loops. The Makefile includes this in every unit test.
  *
- * Check writes the location of each passing assertion to a file, to report how far a crashed test got. That
- * dominates the run time of some tests, so later locations are only sampled. Failures are not affected.
+ * Check writes the location of each passing assertion to a file, to report how far a crashed test got.
+ * The writes dominate the run time of some tests, so later locations are only sampled. Failed assertions
+ * still report their exact location.
  */
 #ifndef BROOD_TESTS_UNIT_MARK_POINTS_H
 #define BROOD_TESTS_UNIT_MARK_POINTS_H
