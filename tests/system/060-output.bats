@@ -469,6 +469,18 @@ END
 	grep -q '"message":"goodbye"' "$T/out"
 }
 
+# Like tini, timeout(1) exits with its child. The kernel then kills the log writer.
+@test "a job's output is complete when the master exits under another init" {
+	need_root
+	need python3
+	{
+		retry_until 20 test -e "$T/out"
+		unshare -fp --mount-proc --kill-child timeout --foreground 60 brood run -n 1 --set log_lines=json \
+			--set restart=never --set master.exit_when=all-exited -- seq 3000 2>> "$LOG"
+	} | reads_slowly "$T/out"
+	[ "$(wc -l < "$T/out")" = 3000 ]
+}
+
 # Copies standard input to FILE, 64 KiB five times in a second. It keeps that pace by the clock, and so catches up
 # after a delay: the master waits for 5 s at most.
 reads_slowly() {

@@ -42,7 +42,6 @@ struct logproc {
 	struct sink_set *set;
 	pid_t pid; /* 0: not running */
 	int input; /* the next writer will read here; -1 if there is no such pipe */
-	bool is_last; /* started when the master ended */
 	int status_fd; /* reports why the exec failed */
 	struct respawn respawn;
 	uint64_t started_us;
@@ -404,7 +403,6 @@ logproc_start_last(struct logproc *p)
 	if (logproc_spawn(p, p->input, &result, &e) == 0) {
 		p->pid = result.pid;
 		p->status_fd = result.status_fd;
-		p->is_last = true;
 	}
 	fd_close(&p->input);
 }
@@ -415,7 +413,7 @@ logproc_wait(const struct logproc *p, uint64_t end_us)
 	uint64_t now_us = clock_now_us();
 	struct pollfd ended = {.fd = -1, .events = POLLIN};
 
-	if (p->pid == 0 || (getpid() != 1 && !p->is_last))
+	if (p->pid == 0)
 		return;
 	ended.fd = (int)syscall(SYS_pidfd_open, p->pid, 0);
 	while (ended.fd >= 0 && now_us < end_us &&

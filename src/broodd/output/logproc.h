@@ -32,10 +32,8 @@ bool logproc_is_running(const struct logproc *p);
 /* Call this when the master ends: starts the writer if it has not started yet. A master that can't start its
  * workers ends so early, and the lines say why. */
 void logproc_start_last(struct logproc *p);
-/* As process 1, and after logproc_start_last(), waits until the writer has ended, but not longer than until
- * end_us of clock_now_us(). The caller has closed the writer's input, at whose end the writer exits. When
- * process 1 ends, the kernel kills all other processes of the container, and the lines in their pipes are
- * lost. */
+/* Waits until the writer has exited, but not past end_us of clock_now_us(). Close its input first. Once the
+ * master has exited, a script may read the log, and a container's init exits too, which kills the writer. */
 void logproc_wait(const struct logproc *p, uint64_t end_us);
 /* Frees p when libuv has closed its handles. The process ends by itself, after its last lines. */
 void logproc_close(struct logproc *p);

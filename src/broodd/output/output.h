@@ -80,7 +80,7 @@ int output_new(const struct output_host *host, const struct conf *conf, struct o
     struct err *e);
 /* Call this after the last output_source_close(), and run the loop afterwards: the memory is freed
  * when libuv has closed all handles. Writes the last lines, and closes the log writers. This may
- * block for 2 s if nobody reads them, or 5 s if somebody reads slowly. As process 1, it also waits for the end of the
+ * block for 2 s if nobody reads them, or 5 s if somebody reads slowly. It also waits for the end of the
  * log writers, up to 2 s more for a slow reader. o may be NULL. */
 void output_free(struct output *o);
 /* For another master, which starts log writers of its own: output_is_settled() returns true if no line waits for

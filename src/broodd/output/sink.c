@@ -24,7 +24,7 @@
 #include "broodd/output/sink.h"
 
 #define QUEUE_KEEP_BYTES 16384 /* a nearly empty queue shrinks if it is larger than this */
-#define DRAIN_LOOK_MS    20 /* between two looks at the pipes of log writers, which nothing reports */
+#define DRAIN_LOOK_MS    1 /* between two looks at the pipes of log writers, which nothing reports */
 
 static size_t
 sink_queued(const struct sink *s)
@@ -508,9 +508,8 @@ sink_set_reopen(struct sink_set *set)
 			logproc_reopen(s->proc);
 }
 
-/* Returns how many bytes the sinks still have to pass on. For process 1 this includes the bytes in the pipes of log
- * writers, because the kernel ends them together with process 1. waiting gets up to room descriptors of sinks that
- * have some. */
+/* Returns how many bytes the sinks still have to pass on, including those in the pipes of log writers. waiting gets
+ * up to room descriptors of sinks that have some. */
 static size_t
 sinks_unwritten(const struct sink_set *set, struct pollfd *waiting, nfds_t room, nfds_t *ret_len)
 {
@@ -524,7 +523,7 @@ sinks_unwritten(const struct sink_set *set, struct pollfd *waiting, nfds_t room,
 		if (sink_queued(s) > 0 && *ret_len < room)
 			waiting[(*ret_len)++] = (struct pollfd){.fd = s->fd, .events = POLLOUT};
 		all += sink_queued(s);
-		if (s->proc && getpid() == 1 && ioctl(s->fd, FIONREAD, &in_pipe) == 0)
+		if (s->proc && ioctl(s->fd, FIONREAD, &in_pipe) == 0)
 			all += (size_t)in_pipe;
 	}
 	return all;

@@ -117,11 +117,11 @@ void sink_set_start_writers(struct sink_set *set);
 void sink_set_reopen(struct sink_set *set);
 /* Writes what the sinks accept at once. */
 void sink_set_flush(struct sink_set *set);
-/* Writes queued lines until there are none, until no sink has accepted any for idle_ms, or for most_ms. As process 1,
- * it also waits until the log writers have read theirs. Returns true if no line is left. This blocks: call it only
+/* Writes queued lines until there are none, until no sink has accepted any for idle_ms, or for most_ms. Lines
+ * that a log writer has not read yet count as queued. Returns true if no line is left. This blocks: call it only
  * when the master has nothing else left to do, and then sink_set_done(). */
 bool sink_set_drain(struct sink_set *set, unsigned idle_ms, unsigned most_ms);
-/* Closes all sinks. As process 1, it waits up to last_lines_ms until the log writers have ended. on_closed is
+/* Closes all sinks, and waits up to last_lines_ms until the log writers have ended. on_closed is
  * called when libuv has closed the last handle, perhaps before this function returns. */
 void sink_set_done(struct sink_set *set, unsigned last_lines_ms);
 void sink_set_handle_closed(void *set);
