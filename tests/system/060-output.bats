@@ -481,6 +481,22 @@ END
 	[ "$(wc -l < "$T/out")" = 3000 ]
 }
 
+@test "a start waits for a master that is waiting for its log writer" {
+	cd "$T"
+	app=(-a web -n 1 -l none --set ready=delay:10ms -- sleep 1000)
+	brood start "${app[@]}"
+	old=$(brood pid -i web)
+	retry_until 20 pgrep -P "$old" -f 'log writer'
+	writer=$(pgrep -P "$old" -f 'log writer')
+	kill -STOP "$writer"
+	kill -TERM "$old"
+	retry_until 20 sh -c '! brood pid -i web'
+	run brood start "${app[@]}"
+	kill -CONT "$writer" || true # the kernel may have resumed the orphan
+	[ "$status" = 0 ]
+	brood shutdown -i web
+}
+
 # Copies standard input to FILE, 64 KiB five times in a second. It keeps that pace by the clock, and so catches up
 # after a delay: the master waits for 5 s at most.
 reads_slowly() {

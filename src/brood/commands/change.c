@@ -692,7 +692,7 @@ wait_for_end(const struct target *t, int pidfd)
 	(void)client_follow(t->instance.client, clock_now_us() + 5000000, &f);
 	failure_done(&f);
 	if (pidfd >= 0)
-		(void)poll(&p, 1, 5000);
+		(void)poll(&p, 1, 10000); /* its last log lines can take 7 s */
 }
 
 int

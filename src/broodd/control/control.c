@@ -43,11 +43,22 @@ control_free(void *arg)
 	mem_free(ctl);
 }
 
+static bool
+has_own_file(const struct control *ctl)
+{
+	struct stat st;
+
+	return lstat(ctl->path, &st) == 0 && st.st_dev == ctl->dev && st.st_ino == ctl->ino;
+}
+
+/* Also removes the file, so that a new master waits for one that is exiting (lib/rundir/lastmaster.h). */
 static void
 stop_listening(struct control *ctl)
 {
 	if (!ctl->poll)
 		return;
+	if (has_own_file(ctl))
+		(void)unlink(ctl->path);
 	HANDLES_CLOSE(mem_free, ctl->poll, ctl->poll);
 	ctl->poll = NULL;
 	fd_close(&ctl->fd);
@@ -339,14 +350,6 @@ control_on_event(struct loop *l, const struct journal_event *e)
 	json_decref(event);
 }
 
-static bool
-has_own_file(const struct control *ctl)
-{
-	struct stat st;
-
-	return lstat(ctl->path, &st) == 0 && st.st_dev == ctl->dev && st.st_ino == ctl->ino;
-}
-
 int
 control_check_socket(struct loop *l)
 {
@@ -362,8 +365,6 @@ control_check_socket(struct loop *l)
 		mem_free(path);
 		return 0;
 	}
-	if (ctl->poll && has_own_file(ctl))
-		(void)unlink(ctl->path);
 	stop_listening(ctl);
 	mem_free(ctl->path);
 	ctl->path = path;
