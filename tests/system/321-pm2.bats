@@ -216,8 +216,8 @@ enabled() {
 	echo 'echo finished' > job.sh
 	pm2-runtime job.sh --no-autorestart > printed
 	grep -x finished printed
-	pm2-docker start job.sh --no-autorestart --no-auto-exit > printed 2>&1 3>&- &
-	retry_until 10 grep -x finished printed
+	pm2-docker start job.sh --no-autorestart --no-auto-exit > second 2>&1 3>&- &
+	retry_until 10 grep -x finished second
 	retry_until 10 lists .pm2_env.status stopped
 	pm2 kill
 	wait $!
