@@ -481,6 +481,17 @@ END
 	[ "$(wc -l < "$T/out")" = 3000 ]
 }
 
+@test "the master does not kill a child that reads its output" {
+	cd "$T"
+	cat > entrypoint <<- 'END'
+		exec > >(: > reading; exec wc -l > count)
+		until [ -e reading ]; do sleep 0.01; done
+		exec brood run -n 1 --set restart=never --set master.exit_when=all-exited -- seq 3000
+	END
+	bash entrypoint 2>> "$LOG" 3>&-
+	retry_until 20 grep -x 3000 count
+}
+
 @test "a start waits for a master that is waiting for its log writer" {
 	cd "$T"
 	app=(-a web -n 1 -l none --set ready=delay:10ms -- sleep 1000)

@@ -396,6 +396,9 @@ is_ours_to_kill(struct loop *l, pid_t pid)
 
 	if (procs_is_helper(l, pid) || is_independent(l, pid))
 		return false;
+	/* After `exec > >(tee log); exec brood run`, tee is a child, and has yet to read the last lines. */
+	if (proc_is_piped(getpid(), pid))
+		return false;
 	return getpid() != 1 || procs_is_worker(l, pid) || mark_read(l, pid, &m);
 }
 

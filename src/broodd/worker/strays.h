@@ -38,7 +38,7 @@ struct proc *strays_find_gone(struct loop *l);
 void strays_forget(struct proc *p);
 /* Kills the children that still live at the end of the master, and reaps those that have ended.
  * Returns how many are left; the master calls this until none is. As process 1 it ends only
- * processes that workers started (P14). */
+ * processes that workers started (P14). It spares a child that reads the master's own output. */
 unsigned strays_end_children(struct loop *l);
 
 #endif
