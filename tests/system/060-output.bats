@@ -492,7 +492,12 @@ END
 	retry_until 20 grep -x 3000 count
 }
 
+refuses_connections() {
+	python3 -c 'import socket, sys; sys.exit(socket.socket(socket.AF_UNIX).connect_ex(sys.argv[1]) == 0)' "$1"
+}
+
 @test "a start waits for a master that is waiting for its log writer" {
+	need python3
 	cd "$T"
 	app=(-a web -n 1 -l none --set ready=delay:10ms -- sleep 1000)
 	brood start "${app[@]}"
@@ -501,7 +506,7 @@ END
 	writer=$(pgrep -P "$old" -f 'log writer')
 	kill -STOP "$writer"
 	kill -TERM "$old"
-	retry_until 20 sh -c '! brood pid -i web'
+	retry_until 20 refuses_connections "$RUN_DIR/web.sock"
 	run brood start "${app[@]}"
 	kill -CONT "$writer" || true # the kernel may have resumed the orphan
 	[ "$status" = 0 ]
