@@ -24,7 +24,7 @@
 #include "broodd/output/sink.h"
 
 #define QUEUE_KEEP_BYTES 16384 /* a nearly empty queue shrinks if it is larger than this */
-#define DRAIN_LOOK_MS    1 /* between two looks at the pipes of log writers, which nothing reports */
+#define DRAIN_LOOK_MS    1 /* polling interval: no event reports that a pipe has been emptied */
 
 static size_t
 sink_queued(const struct sink *s)
