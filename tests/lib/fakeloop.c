@@ -210,17 +210,16 @@ on_time(uv_timer_t *timer)
 bool
 fake_loop_run(struct fake_loop *f, bool (*done)(struct fake_loop *f), unsigned ms)
 {
-	uint64_t now_us, until_us = clock_now_us() + ms * 1000ull;
+	uint64_t until_us = clock_now_us() + ms * 1000ull;
 	uv_timer_t timer;
 	bool ok;
 
 	(void)uv_timer_init(&f->l.uv, &timer);
 	timer.data = NULL; /* see fake_loop_is_asleep() */
-	while (!(ok = done(f)) && (now_us = clock_now_us()) < until_us) {
-		uv_update_time(&f->l.uv);
-		(void)uv_timer_start(&timer, on_time, (until_us - now_us) / 1000 + 1, 0);
+	/* The timer must repeat: libuv 1.44 runs an overdue timer before it polls, and then blocks. */
+	(void)uv_timer_start(&timer, on_time, 1, 1);
+	while (!(ok = done(f)) && clock_now_us() < until_us)
 		(void)uv_run(&f->l.uv, UV_RUN_ONCE);
-	}
 	uv_close((uv_handle_t *)&timer, NULL);
 	(void)uv_run(&f->l.uv, UV_RUN_NOWAIT);
 	return ok;

@@ -442,8 +442,8 @@ START_TEST(a_listener_that_is_lost_is_tried_again_without_spinning)
 	ck_assert_ptr_nonnull(strstr(told, strerror(EADDRINUSE)));
 	ck_assert(!is_woken(100));
 	fd_close(&thief);
-	for (int i = 0; i < 100 && !listens(ls->fds[0]); i++)
-		(void)uv_run(&loop.uv, UV_RUN_ONCE); /* the timer */
+	for (int i = 0; i < 3000 && !listens(ls->fds[0]); i++)
+		(void)is_woken(10); /* runs the retry timer */
 	ck_assert(listens(ls->fds[0]));
 	/* and is watched as before */
 	ck_assert_int_eq(shutdown(ls->fds[0], SHUT_RDWR), 0);
