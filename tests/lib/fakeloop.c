@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 #include <utlist.h>
 
@@ -242,8 +243,13 @@ static void
 look_for_timer(uv_handle_t *h, void *arg)
 {
 	bool *found = arg;
+	struct itimerspec timer;
+	int fd;
 
 	*found |= h->type == UV_TIMER && h->data && uv_is_active(h);
+	/* The tick of queues.c is a periodic timerfd. */
+	if (uv_fileno(h, &fd) == 0 && timerfd_gettime(fd, &timer) == 0)
+		*found |= timer.it_interval.tv_sec != 0 || timer.it_interval.tv_nsec != 0;
 }
 
 bool

@@ -100,6 +100,7 @@ START_TEST(what_waits_is_told_until_it_is_gone)
 	fall_asleep();
 	client = fake_loop_connect(&f, 1, 0);
 	ck_assert(comes_to(1, 0, 1));
+	ck_assert(!fake_loop_is_asleep(&f));
 	/* Both seats of every slot, with the limit that the address was given. */
 	ck_assert_uint_eq(f.samples_len, 2 * FAKE_SLOTS);
 	ck_assert_uint_eq(f.samples[0].limit, 100);
