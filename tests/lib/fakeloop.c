@@ -218,7 +218,7 @@ fake_loop_run(struct fake_loop *f, bool (*done)(struct fake_loop *f), unsigned m
 	(void)uv_timer_init(&f->l.uv, &timer);
 	timer.data = NULL; /* see fake_loop_is_asleep() */
 	/* The timer must repeat: libuv 1.44 runs an overdue timer before it polls, and then blocks. */
-	(void)uv_timer_start(&timer, on_time, 1, 1);
+	(void)uv_timer_start(&timer, on_time, ms, 1);
 	while (!(ok = done(f)) && clock_now_us() < until_us)
 		(void)uv_run(&f->l.uv, UV_RUN_ONCE);
 	uv_close((uv_handle_t *)&timer, NULL);

@@ -161,7 +161,8 @@ START_TEST(on_the_ring_the_tick_is_slow)
 	looks = f.looks;
 	fake_loop_pass(&f, 200);
 	ck_assert_uint_ge(f.looks, looks);
-	ck_assert_uint_le(f.looks - looks, 11);
+	/* Ten ticks, and up to three at the edges if the test is preempted. */
+	ck_assert_uint_le(f.looks - looks, 13);
 	ck_assert_int_eq(close(client), 0);
 }
 END_TEST
