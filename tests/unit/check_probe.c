@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -281,6 +282,7 @@ END_TEST
 static const char *answers[4];
 static unsigned served;
 static char asked[512];
+static struct sockaddr_in prober; /* the source of the last request, if it used IPv4 */
 static bool keeps; /* it leaves the connection open */
 
 static void
@@ -300,6 +302,8 @@ serve(void)
 	n = recv(fd, asked, sizeof(asked) - 1, 0);
 	ck_assert_int_gt(n, 0);
 	asked[n] = '\0';
+	ck_assert_int_eq(
+	    getpeername(fd, (struct sockaddr *)&prober, &(socklen_t){sizeof(prober)}), 0);
 	if (answer)
 		ck_assert_int_eq(
 		    send(fd, answer, strlen(answer), MSG_NOSIGNAL), (ssize_t)strlen(answer));
@@ -418,18 +422,20 @@ START_TEST(who_does_not_answer_is_late)
 }
 END_TEST
 
-/* Connections in TIME_WAIT that have one of our source addresses on our side. */
+/* Returns 1 if the master's side of the last probe is in TIME_WAIT. It matches both ends, because other
+ * tests may have used the same listening port. */
 static unsigned
 lingering(void)
 {
 	FILE *file = fopen("/proc/net/tcp", "re");
-	char line[512], remote[16];
+	char line[512], entry[40];
 	unsigned n = 0;
 
 	ck_assert_ptr_nonnull(file);
-	(void)snprintf(remote, sizeof(remote), ":%04X 06 ", (unsigned)f.ls->port);
+	(void)snprintf(entry, sizeof(entry), "%08X:%04X %08X:%04X 06 ", prober.sin_addr.s_addr,
+	    (unsigned)ntohs(prober.sin_port), htonl(INADDR_LOOPBACK), (unsigned)f.ls->port);
 	while (fgets(line, sizeof(line), file))
-		n += strstr(line, "627F:") && strstr(line, remote);
+		n += strstr(line, entry) != NULL;
 	ck_assert_int_eq(fclose(file), 0);
 	return n;
 }
