@@ -430,6 +430,7 @@ START_TEST(a_listener_that_is_lost_is_tried_again_without_spinning)
 	struct sockaddr_in sin = {.sin_family = AF_INET};
 	int thief = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1, fd;
 
+	ignore_stalls();
 	open_listener(BALANCE_SHARED);
 	sin.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	sin.sin_port = htons(ls->port);
@@ -440,10 +441,11 @@ START_TEST(a_listener_that_is_lost_is_tried_again_without_spinning)
 	turn();
 	ck_assert_ptr_nonnull(strstr(told, "listener_lost: tcp:here: "));
 	ck_assert_ptr_nonnull(strstr(told, strerror(EADDRINUSE)));
+	advance_clock(5000); /* the first retry fails, too */
 	ck_assert(!is_woken(100));
 	fd_close(&thief);
-	for (int i = 0; i < 3000 && !listens(ls->fds[0]); i++)
-		(void)is_woken(10); /* runs the retry timer */
+	advance_clock(5000);
+	turn();
 	ck_assert(listens(ls->fds[0]));
 	/* and is watched as before */
 	ck_assert_int_eq(shutdown(ls->fds[0], SHUT_RDWR), 0);
