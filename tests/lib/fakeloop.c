@@ -217,7 +217,8 @@ fake_loop_run(struct fake_loop *f, bool (*done)(struct fake_loop *f), unsigned m
 
 	(void)uv_timer_init(&f->l.uv, &timer);
 	timer.data = NULL; /* see fake_loop_is_asleep() */
-	/* The timer must repeat: libuv 1.44 runs an overdue timer before it polls, and then blocks. */
+	uv_update_time(&f->l.uv);
+	/* Repeat, because libuv 1.44 runs an overdue timer first and then blocks in the poll. */
 	(void)uv_timer_start(&timer, on_time, ms, 1);
 	while (!(ok = done(f)) && clock_now_us() < until_us)
 		(void)uv_run(&f->l.uv, UV_RUN_ONCE);

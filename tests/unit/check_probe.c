@@ -422,8 +422,8 @@ START_TEST(who_does_not_answer_is_late)
 }
 END_TEST
 
-/* Returns 1 if the master's side of the last probe is in TIME_WAIT. It matches both ends, because other
- * tests may have used the same listening port. */
+/* Returns 1 if the master's side of the last probe is in TIME_WAIT. It matches both ends, because
+ * other tests may have used the same listening port. */
 static unsigned
 lingering(void)
 {
