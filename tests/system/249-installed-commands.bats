@@ -58,6 +58,7 @@ same_tools() {
 @test "user, ~/.local: Yarn, pnpm and a tool in node_modules/.bin" {
 	install_for user
 	node_project
+	INSIDE+=("TMPDIR=$HOME") # Yarn does not remove its temporary directories
 	same_server direct 'yarn start'
 	same_server shell 'yarn start'
 	same_server direct 'pnpm start'
