@@ -138,13 +138,17 @@ signal.pause()' "$address"
 import http.server, os, signal, socket, sys, time
 address = ("127.0.0.1", int(sys.argv[1]))
 def stop(*_):
-    with socket.create_connection(address, 1):
-        time.sleep(0.1)
-    os._exit(0)
+    # When the master shuts down, connecting fails, and http.server may swallow the exception.
+    try:
+        with socket.create_connection(address, 1), open("connected", "w"):
+            time.sleep(0.1)
+    finally:
+        os._exit(0)
 signal.signal(signal.SIGTERM, stop)
 http.server.HTTPServer(address, http.server.SimpleHTTPRequestHandler).serve_forever()
 END
 	sleepy "command = python3 -S app.py $PORT" "$(clock_app 400ms)"
+	[ -e connected ]
 	before=$(starts)
 	let_time_pass
 	[ "$(starts)" = "$before" ]
