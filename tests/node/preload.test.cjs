@@ -9,6 +9,7 @@
 const assert = require('assert');
 const {fork} = require('child_process');
 const cluster = require('cluster');
+const {once} = require('events');
 const http = require('http');
 const net = require('net');
 
@@ -119,6 +120,13 @@ const apps = {
 			process.on('message', (m) => m === 'go' && answer());
 			return process.send({held: 'stream'});
 		});
+	},
+	secureHttp2() {
+		const {readFileSync} = require('fs');
+		const secret = {key: readFileSync(process.env.KEY), cert: readFileSync(process.env.CERT)};
+		const server = up(require('http2').createSecureServer(secret, serve));
+
+		server.once('connection', () => process.send({accepted: true}));
 	},
 };
 
@@ -496,6 +504,27 @@ const cases = {
 		app.worker.send('go');
 		await within(closed, 'the end of the session');
 		assert.strictEqual(text, 'done');
+		await app.ended();
+	},
+
+	async late_http2_session_ends_after_its_first_stream() {
+		const app = new App('secureHttp2');
+		const at = await app.said('at');
+		const {socket} = await Raw.open(at);
+		const options = {socket, rejectUnauthorized: false, ALPNProtocols: ['h2']};
+
+		await app.said('accepted');
+		await app.drain(at);
+		const client = require('http2').connect(`https://${at.host}:${at.port}`,
+		    {createConnection: () => require('tls').connect(options)});
+		const told = once(client, 'goaway');
+
+		/* The session exists for a whole round trip before its first stream. */
+		await within(once(client, 'localSettings'), 'the start of the session');
+		const [body] = await within(once(client.request({':path': '/late'}), 'data'), 'the response');
+
+		assert.strictEqual(String(body), 'late');
+		assert.strictEqual((await within(told, 'GOAWAY'))[0], 0);
 		await app.ended();
 	},
 

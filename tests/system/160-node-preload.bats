@@ -77,6 +77,10 @@ passed() {
 	passed http2_sessions_are_told
 }
 
+@test "an HTTP/2 session that begins during the drain gets GOAWAY after its first stream" {
+	passed late_http2_session_ends_after_its_first_stream
+}
+
 @test "app, children and threads see NODE_OPTIONS as it was" {
 	passed environment_is_as_it_was
 }

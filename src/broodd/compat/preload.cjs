@@ -11,7 +11,7 @@
  *   - A connection without a request that has received nothing for 5 s is closed, also if it never
  *     received anything. (Node's timers for these end with the server. Its keepAliveTimeout still
  *     applies if it is shorter.)
- *   - HTTP/2 sessions are closed with GOAWAY.
+ *   - HTTP/2 sessions are closed with GOAWAY: at once, or after the first stream if they begin later.
  *
  *   - If the app handles its stop signal, the master is told to send it as soon as the HTTP requests
  *     are done, and the process stays alive until it arrives.
@@ -358,11 +358,13 @@ function take(server) {
 		if (response && socket.parser && socket.parser.incoming === response.req)
 			follow(response, socket);
 	}
+	if (server.updateSettings !== undefined)
+		attempt(closeSessions, server);
 	startSweeping();
 	return true;
 }
 
-/* -- HTTP/2, up to Node 22. */
+/* -- HTTP/2. */
 
 const sessions = new WeakMap();		/* server -> its sessions */
 
@@ -386,7 +388,10 @@ function watchSessions({socket}) {
 			add(socket[key]);
 }
 
+/* A client that is still in its TLS handshake gets its session later. Its first request is on its way by
+ * then, and an immediate GOAWAY would refuse it. */
 function closeSessions(server) {
+	server.on('session', (session) => session.once('stream', () => session.close()));
 	for (const session of sessions.get(server) || [])
 		session.close();
 }
@@ -481,7 +486,6 @@ function begin(message) {
 	replace(require('net').Server.prototype, 'close', (close) => function (...args) {
 		if (!attempt(take, this))
 			otherServers.add(this);
-		attempt(closeSessions, this);
 		process.nextTick(attempt, allowClose, this);
 		return close.apply(this, args);
 	});
@@ -501,9 +505,7 @@ function beginWrapped() {
 	for (const handle of process._getActiveHandles()) {
 		const server = handle instanceof Server ? handle : handle.server;
 
-		if (server instanceof Server && take(server))
-			attempt(closeSessions, server);
-		else if (server instanceof Server)
+		if (server instanceof Server && !take(server))
 			otherServers.add(server);
 	}
 	startSweeping();
