@@ -40,6 +40,7 @@ static const struct file files[] = {
         "\"shell\": \"node a.js | tee b\", \"loop\": \"npm run loop\","
         "\"after\": \"node server.js # the last\", \"postafter\": \"x\","
         "\"cross\": \"cross-env A=1 B='x y' node server.js\","
+        "\"watch\": \"nodemon server.js --deep\","
         "\"control\": \"node \\u0001\"}}"},
     {"/srv/app/.env.local", PATH_TEXT, "LOCAL=from-local\n"},
     {"/srv/app/dist/main.js", PATH_TEXT, ""},
@@ -1454,9 +1455,11 @@ static const struct {
     {"{" NPM ", exec_mode: 'cluster'}", UNWRAPPED "take = node\n!" LOGS, ""},
     {"{" NPM ", wait_ready: true}", UNWRAPPED "take = node", ""},
     {"{script: 'pnpm', args: 'run deep'}", UNWRAPPED, ""}, /* it is not installed */
+    {"{script: 'npm', args: 'run watch'}", UNWRAPPED PRIMARY "take = fds", UNWRAPPED},
     {"{script: 'A=line node server.js', env: {A: 'file'}}", "A = line", "A = line"},
     {"{script: 'npm', args: 'run cross', instances: 2, env: {A: 2}}", "A = 1", "A = 1"},
     {PROGRAM "npm run deep", AS_IS HELD, UNWRAPPED "take = node"},
+    {PROGRAM "npm run watch", UNWRAPPED, UNWRAPPED},
     {PROGRAM "npm run deep\nuser=ann", UNWRAPPED PRIMARY "take = node", ""},
     {PROGRAM "npm run deep\n[supervisord]\nuser=ann", UNWRAPPED "take = node", ""},
     {PROGRAM "npm run cross\nnumprocs=2\nenvironment=A=2", "A = 1\ntake = node", "A = 1"},

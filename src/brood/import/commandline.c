@@ -354,11 +354,12 @@ is_node(struct import *im, const char *directory, const char *program)
 	return is;
 }
 
-/* Returns true if the wrapper `word` stays. One that is not installed, or that would daemonize, cannot. */
+/* Returns true if the wrapper `word` stays. One that is not installed, or that would daemonize, cannot. Nor can
+ * one that watches files: it outlives a crash of the program, which brood would then never restart. */
 static bool
 keeps_wrapper(struct import *im, const struct trail *t, const char *word)
 {
-	if (im->keep_wrapper == KEEP_NEVER || t->supervised ||
+	if (im->keep_wrapper == KEEP_NEVER || t->supervised || t->watches ||
 	    (!strchr(word, '/') && import_in_path(im, word) == PATH_NONE))
 		return false;
 	return im->keep_wrapper == KEEP_ALWAYS || !is_node(im, t->directory, t->words.items[0]);
