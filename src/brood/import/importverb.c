@@ -92,6 +92,41 @@ write_file(const struct importfile *j, const struct str *config)
 	return r < 0 ? write_refused(j, r) : CLI_OK;
 }
 
+static bool
+has_value(const struct draft_app *app, const char *key, const char *value)
+{
+	return word_is(value, (const char *const[]){draft_get_key(app, key), NULL});
+}
+
+/* Returns true if the app has one worker, which its replacement would meet if it is a server. */
+static bool
+may_overlap(const struct draft_app *app)
+{
+	if (!has_value(app, "workers", "1") || draft_has_key(app, "schedule"))
+		return false;
+	return draft_has_key(app, "handover") ? has_value(app, "handover", "auto")
+	                                      : !has_value(app, "restart", "never");
+}
+
+/* The master takes an imported `handover` for the user's own choice, and stays silent. A Procfile needs no warning:
+ * the master reports the copies of its web process, and the others are not servers. */
+static void
+warn_of_overlap(const struct importfile *j, const struct draft *d)
+{
+	bool color = j->cli->term.color_err;
+	struct str names = {0};
+
+	for (size_t i = 0; i < d->apps_len && j->format != FORMAT_PROCFILE; i++)
+		if (may_overlap(d->apps[i]))
+			str_addf(&names, "%s%s", names.len ? ", " : "", draft_app_name(d->apps[i]));
+	if (names.len > 0)
+		(void)fprintf(stderr,
+		    "%swarning: %s%s: a deploy briefly runs two copies of a server; "
+		    "if it keeps state, set handover = after\n",
+		    term_on(color, TINT_WARN), term_off(color), str_text(&names));
+	str_free(&names);
+}
+
 static int
 put(const struct importfile *j, const struct draft *d, struct str *config)
 {
@@ -116,6 +151,7 @@ put(const struct importfile *j, const struct draft *d, struct str *config)
 		    d->notes_len, d->notes_len == 1 ? "" : "s");
 	}
 	importfile_print_notes(j, d->notes, d->notes_len);
+	warn_of_overlap(j, d);
 	return code;
 }
 
