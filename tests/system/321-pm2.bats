@@ -223,6 +223,46 @@ enabled() {
 	wait $!
 }
 
+# Writes bot.js, which fails if another copy is running, and answers with the variable RELEASE.
+write_bot() {
+	cat > bot.js << END
+const fs = require("fs");
+fs.writeFileSync("$T/lock", "", {flag: "wx"});
+process.on("exit", () => fs.unlinkSync("$T/lock")).on("SIGINT", () => process.exit());
+if (process.env.RELEASE === "bad") process.exit(1);
+require("http").createServer((q, r) => r.end(process.env.RELEASE)).listen($PORT, "127.0.0.1");
+END
+}
+
+# deploy_bot COMMAND RELEASE [INSTANCES]
+deploy_bot() {
+	echo "{apps: [{script: 'bot.js', instances: ${3:-1}, env: {RELEASE: '$2'}}]}" > bot.json
+	pm2 "$1" bot.json
+}
+
+serves() {
+	[ "$(curl -sS -m 60 "http://127.0.0.1:$PORT/")" = "$1" ]
+}
+
+@test "with one instance, only reload runs two copies, and a failed restart returns to the old settings" {
+	need node curl
+	write_bot
+	for command in start start restart startOrRestart; do
+		deploy_bot "$command" "v$((++n))"
+		serves "v$n"
+	done
+	run -1 deploy_bot restart bad
+	serves v4
+	for command in 'pm2 reload' 'brood restart'; do
+		# shellcheck disable=SC2086 # several words
+		run -1 $command bot.json
+		[[ $output == *EEXIST* ]]
+	done
+	run -1 deploy_bot restart v5 '"max"'
+	[[ $output == *EEXIST* ]]
+	serves v4
+}
+
 @test "restart --watch is a toggle" {
 	pm2 start idle.sh --watch
 	pm2 restart idle --watch

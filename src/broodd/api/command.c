@@ -283,6 +283,7 @@ plan_deploy(struct call *call)
 {
 	plan_reload(call);
 	if (call->plan->outcome == CTL_RELOAD && take_deployed_apps(call) &&
+	    call_take_bool(call, "stop_first", false, &call->plan->wish.stops_first) &&
 	    call_take_bool(call, "dry_run", false, &call->plan->dry_run)) {
 		call->plan->outcome = CTL_APPLY;
 		call->plan->wish.plan = PLAN_DEPLOY;
@@ -658,7 +659,7 @@ static const struct row table[] = {
     {{"apply", OPERATOR, "wait?, dry_run?, file?, directory?",
          "reread the configuration and apply only the changes"},
         plan_apply},
-    {{"deploy", OPERATOR, "app?, apps?, wait?, dry_run?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
+    {{"deploy", OPERATOR, "app?, apps?, wait?, dry_run?, stop_first?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
          "reread the configuration, replace the workers and start stopped apps"},
         plan_deploy},
     {{"restart", OPERATOR, "app?, wait?, environment?, variables?",

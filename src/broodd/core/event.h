@@ -183,6 +183,7 @@ struct core_target {
 	unsigned workers;
 	bool rests; /* CONFIGURE: a new app waits for START */
 	bool starts; /* CONFIGURE: a stopped app is started */
+	bool stops_first; /* this rollout, and only this one, behaves as with handover = after */
 	bool is_retry; /* the command did not name the app, and starts it only because it is down */
 	struct socket_plan plan; /* how its workers get their sockets, and what they can do */
 	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */

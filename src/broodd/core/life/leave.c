@@ -234,8 +234,10 @@ leave_keeps_clients_waiting(const struct worker *w)
 {
 	const struct app *a = w->app;
 	bool has_successor = a->wanted == APP_RUN || (a->ops && a->ops->kind == OP_RESTART);
+	bool stops_first =
+	    w->generation->conf->handover == HANDOVER_AFTER || (a->ops && a->ops->stops_first);
 
-	return w->generation->conf->handover == HANDOVER_AFTER && has_successor && is_last(w);
+	return stops_first && has_successor && is_last(w);
 }
 
 /* Waits until no request is inside, for a program that may die at once of the stop signal. The worker

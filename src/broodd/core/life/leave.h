@@ -29,7 +29,7 @@ void worker_hurry(struct worker *w, enum shutdown_mode mode);
 /* Returns true if s has to wait before it starts a worker: processes that an ended worker left
  * behind may still use an address or a file, or two workers of the app must not run at a time. */
 bool leave_blocks(const struct slot *s);
-/* Returns true if, because of handover = after, no new client is served until the draining worker exits. */
+/* Returns true if, because old workers stop first, no new client is served until the draining worker exits. */
 bool leave_keeps_clients_waiting(const struct worker *w);
 
 /* The functions below are for the other files of a worker's life (worker.h). */

@@ -84,6 +84,7 @@ struct op {
 	bool automatic; /* SCALE: by the load */
 	bool asked; /* by an operator, and not only by the first start */
 	bool is_retry; /* START: as in core_target */
+	bool stops_first; /* RELOAD: as in core_target */
 	bool told; /* START, RESTART: the log says which app it waits for */
 	bool retried; /* START: it has started a failed migration again */
 	bool unordered; /* it ignores `after`: a stop in a cycle, or a start that resumes retries */

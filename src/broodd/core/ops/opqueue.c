@@ -272,8 +272,10 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		return rc;
 	}
 	op->asked |= r && !firststart_owns(a->core, r);
-	if (t)
+	if (t) {
 		op->is_retry = t->is_retry;
+		op->stops_first |= t->stops_first;
+	}
 	retry_explain_wait(a, op);
 	if (target)
 		a->output_number = a->last_number = target->number;

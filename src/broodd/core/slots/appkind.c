@@ -185,7 +185,7 @@ appkind_needs_vacancy(const struct app *a, const struct generation *g)
 {
 	if (schedule_is_set(g))
 		return true; /* a job never runs twice at a time */
-	if (appkind_remembers(a, ADDRESS_UNSHARED))
+	if (appkind_remembers(a, ADDRESS_UNSHARED) || (a->ops && a->ops->stops_first))
 		return true;
 	switch (g->conf->handover) {
 	case HANDOVER_AFTER:

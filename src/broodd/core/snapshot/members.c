@@ -261,6 +261,7 @@ static const struct member op_rows[] = {
     SAVED("automatic", automatic),
     SAVED("asked", asked),
     SAVED("retry", is_retry),
+    SAVED("stops_first", stops_first),
     SAVED("told", told),
     SAVED("retried", retried),
     SAVED("unordered", unordered),
