@@ -105,10 +105,14 @@ void
 judge_vacancy(struct sim *s, const struct action *a, const struct launch *l)
 {
 	const struct worker *w = core_find_worker(s->core, a->worker);
-	bool alone = l->conf.handover == HANDOVER_AFTER ||
+	const struct op *op = w->app->ops;
+	bool stops_first = l->stops_first && op && op->target == w->generation && !op->step.undoes;
+	bool alone = l->conf.handover == HANDOVER_AFTER || stops_first ||
 	             (l->conf.handover == HANDOVER_AUTO && w->app->kind == KIND_JOB &&
 	                 s->job_before[app_index(s, a->app)]);
 
+	if (stops_first && w == w->slot->next)
+		wrong(s, "a deploy that has to stop the old worker first starts one beside it");
 	for (const struct worker *x = w->slot->leaving; alone && x; x = x->next_leaving)
 		if (x->id < w->id && !x->drain.written_off)
 			wrong(s, "a worker starts before the old process of its slot has ended");

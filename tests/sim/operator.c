@@ -42,6 +42,8 @@ configure(struct sim *s)
 				continue;
 			targets[n].rests = s->rare && rnd_aside(s, 4) == 0;
 			targets[n].starts = s->deploys && !targets[n].rests && chance(s, 50);
+			targets[n].stops_first = s->stops_first && targets[n].workers == 1;
+			((struct launch *)targets[n].launch)->stops_first = targets[n].stops_first;
 			n++;
 		}
 	}

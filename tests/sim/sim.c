@@ -76,6 +76,7 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->pairs = seed % 3 == 1;
 	s->sleeps = seed % 11 == 0;
 	s->singles = seed % 13 == 5;
+	s->stops_first = seed % 37 == 21;
 	s->is_saved = seed % 5 == 2;
 	s->has_default_limit = seed % 29 >= 24;
 	s->has_supervisord_keys = seed % 71 == 70;

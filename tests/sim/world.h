@@ -59,6 +59,7 @@ struct launch {
 	struct release_id release;
 	enum intent intent;
 	bool is_restart; /* it came with EVENT_RESTART */
+	bool stops_first; /* as in core_target */
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
 	enum manner manner;
@@ -305,6 +306,7 @@ struct sim {
 	bool answers, has_outages; /* workers report their responses; see responses.c */
 	struct trial_watch trials[APPS_MAX];
 	bool proves; /* a release has to stay up for a while */
+	bool stops_first; /* a deploy to one worker stops the old ones first */
 	bool singles; /* half of the releases have mode = single */
 	bool sleeps; /* apps may have idle_stop */
 	struct sleep_watch sleep[APPS_MAX];
