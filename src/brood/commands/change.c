@@ -381,7 +381,7 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 		ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
 	if (cli->dry_run)
 		(void)json_object_set_new(ch->params, "dry_run", json_true());
-	if (cli->stop_first)
+	if (cli->stop_first && strcmp(ch->method, "deploy") == 0)
 		(void)json_object_set_new(ch->params, "stop_first", json_true());
 	if (t->together)
 		(void)json_object_set_new(ch->params, "apps", json_deep_copy(t->together));
