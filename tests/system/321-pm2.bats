@@ -100,7 +100,7 @@ enabled() {
 	for line in '' serve 'deploy apps.json live' 'install pm2-logrotate-ext' 'start idle.sh -f' stop \
 		'start idle.sh --namespace x' 'start idle.sh --name' 'start missing.js' 'restart web --bogus' \
 		'restart web -i 2' 'reload apps.json --uid nobody' 'kill web' 'describe absent' 'delete 7' \
-		'start idle.sh -i many'; do
+		'start idle.sh -i many' 'restart web --env live' 'reload apps.json web --env live'; do
 		# shellcheck disable=SC2086 # several words
 		run -1 brood pm2 $line
 	done
@@ -261,6 +261,23 @@ serves() {
 	run -1 deploy_bot restart v5 '"max"'
 	[[ $output == *EEXIST* ]]
 	serves v4
+}
+
+@test "--update-env overrides the file's variables until the file is read again" {
+	echo '{apps: [{name: "web", script: "LINE=line sh idle.sh", min_uptime: 50, instances: 2,
+		instance_var: "SLOT", env: {A: "file", B: "file", C: "file"}}]}' > apps.json
+	pm2 start apps.json
+	A=shell pm2 restart web
+	has_variable web A=file
+	A='sh$ell' LINE=shell SLOT=7 pm2 restart web --update-env
+	B=shell LINE=shell SLOT=7 pm2 reload web --update-env
+	pm2 restart web
+	for variable in 'A=sh$ell' B=shell C=file LINE=line SLOT=0; do
+		has_variable web "$variable"
+	done
+	A=shell pm2 restart apps.json --update-env
+	has_variable web A=file
+	has_variable web B=file
 }
 
 @test "restart --watch is a toggle" {

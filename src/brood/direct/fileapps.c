@@ -261,12 +261,18 @@ static void
 add_pm2_memo(const struct fileapps *fa, const struct fileapp *apps, size_t len, json_t *memo)
 {
 	const struct fileapps_input *input = fa->file.cli->pm2;
-	json_t *scripts = json_object();
+	json_t *scripts = json_object(), *assigned = json_object();
+	const char *name;
 
-	for (const struct fileapp *app = apps; app < apps + len; app++)
-		(void)json_object_set_new(
-		    scripts, app->name, json_string(draft_get_script(fa->draft.apps[app->index])));
+	for (const struct fileapp *app = apps; app < apps + len; app++) {
+		const struct draft_app *source = fa->draft.apps[app->index];
+
+		(void)json_object_set_new(scripts, app->name, json_string(draft_get_script(source)));
+		for (size_t i = 0; (name = draft_get_assigned(source, i)); i++)
+			(void)json_object_set_new(assigned, name, json_true());
+	}
 	(void)json_object_set_new(memo, "scripts", scripts);
+	(void)json_object_set_new(memo, "assigned", assigned);
 	(void)json_object_set_new(memo, "home", json_integer(roster_hash_home(getenv("PM2_HOME"))));
 	(void)json_object_set(memo, "flags", input ? input->app : NULL);
 }

@@ -507,6 +507,15 @@ draft_is_assigned(const struct draft_app *app, const char *name)
 	return l && l->is_assigned;
 }
 
+const char *
+draft_get_assigned(const struct draft_app *app, size_t i)
+{
+	for (const struct line *l = app->env; l && l < app->env + app->env_len; l++)
+		if (l->is_assigned && i-- == 0)
+			return l->key;
+	return NULL;
+}
+
 void
 draft_env(struct draft *d, const struct about *at, const char *name, const char *text)
 {

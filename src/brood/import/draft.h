@@ -96,6 +96,8 @@ void draft_env(struct draft *d, const struct about *at, const char *name, const 
 /* Like draft_env(), for NAME=VALUE in a command. That is applied last, so draft_env() cannot replace it. */
 void draft_assign(struct draft *d, const struct about *at, const char *name, const char *text);
 bool draft_is_assigned(const struct draft_app *app, const char *name);
+/* Returns the name of the variable that is number i, from 0, among those of draft_assign(), or NULL. */
+const char *draft_get_assigned(const struct draft_app *app, size_t i);
 /* A comment above the section, of what is worth knowing but no loss. */
 void draft_remark(struct draft *d, struct draft_app *app, const char *text);
 void draft_note(struct draft *d, const struct about *at, const char *remedy, const char *fmt, ...)

@@ -195,32 +195,70 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 	return code;
 }
 
-/* Unlike `brood reload`, this removes no variable with --update-env. */
-static int
-reload_target(const struct cli *cli, struct target *t)
+/* Appends the shell's NAME=VALUE entries that replace a variable of the app's file. As in PM2, an assignment in
+ * the command still wins. */
+static void
+add_overrides(const char *text, const struct words *shell, struct words *out)
 {
-	struct str old = {0}, text = {0};
-	struct words shell = {0};
-	struct err e;
-	int code = CLI_OK;
+	json_t *memo = roster_parse_memo(text), *assigned = json_object_get(memo, "assigned");
+	struct words given = {0};
 
-	if (t->app && strcmp(t->app, t->name) != 0) /* one worker */
-		return cmd_restart(cli, t);
-	if (cli->update_env) {
-		served_get_text(&t->instance, &old);
-		foreign_add_passable(&shell, environ);
-		if (conf_text_edit(str_text(&old),
-		        &(struct conf_edit){
-		            .keeps_inherited = true, .environ = (const char *const *)shell.items},
-		        &text, &e) < 0)
-			code = cli_fail(cli, CLI_FAILED, "%s", e.text);
-	}
-	if (code == CLI_OK)
+	conf_text_list_given(text, &given);
+	for (size_t k = 0; k < given.len; k++)
+		for (size_t i = 0; !json_object_get(assigned, given.items[k]) && i < shell->len; i++)
+			if (word_begins(shell->items[i], given.items[k]) &&
+			    shell->items[i][strlen(given.items[k])] == '=')
+				words_add(out, shell->items[i]);
+	out->failed |= given.failed || shell->failed;
+	words_free(&given);
+	json_decref(memo);
+}
+
+/* Restarts or reloads with --update-env. Unlike `brood reload`, this removes no variable. */
+static int
+update_target(const struct cli *cli, struct target *t, bool reloads)
+{
+	struct words shell = {0}, overrides = {0};
+	struct conf_edit edit = {.keeps_inherited = true};
+	struct str old = {0}, text = {0};
+	struct cli restart = *cli;
+	struct err e;
+	int code;
+
+	served_get_text(&t->instance, &old);
+	foreign_add_passable(&shell, environ);
+	add_overrides(str_text(&old), &shell, &overrides);
+	edit.environ = (const char *const *)shell.items;
+	edit.variables = (const char *const *)overrides.items;
+	restart.verb = verb_find("restart");
+	restart.variables = (struct string_list){(const char **)(void *)overrides.items, overrides.len};
+	if (overrides.failed)
+		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
+	else if (!reloads)
+		code = cmd_restart(&restart, t);
+	else if (conf_text_edit(str_text(&old), &edit, &text, &e) < 0)
+		code = cli_fail(cli, CLI_FAILED, "%s", e.text);
+	else
 		code = deploy_to_master(cli, t, t->name, text.data);
+	words_free(&overrides);
 	words_free(&shell);
 	str_free(&old);
 	str_free(&text);
 	return code;
+}
+
+static int
+restart_target(const struct cli *cli, struct target *t)
+{
+	return cli->update_env && !target_is_down(t) ? update_target(cli, t, false) : cmd_restart(cli, t);
+}
+
+static int
+reload_target(const struct cli *cli, struct target *t)
+{
+	if (t->app && strcmp(t->app, t->name) != 0) /* one worker */
+		return cmd_restart(cli, t);
+	return cli->update_env ? update_target(cli, t, true) : deploy_to_master(cli, t, t->name, NULL);
 }
 
 /* One worker cannot start without its app, or have settings of its own. Then the others are selected too. */
@@ -255,8 +293,7 @@ replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 			code |= deploy_with_flags(c, app);
 		else
 			(void)json_array_append(unchanged, app);
-	if (reloads)
-		verb.run = reload_target;
+	verb.run = reloads ? reload_target : restart_target;
 	code |= pm2_run_verb(c, &verb, unchanged);
 	json_decref(unchanged);
 	json_decref(apps);
@@ -264,16 +301,28 @@ replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 	return code;
 }
 
+/* Only a file defines the variables that --env selects. */
+static int
+check_env_option(const struct pm2_call *c)
+{
+	for (const char *const *word = c->operands; *word && pm2_has_option(c, "env"); word++)
+		if (!pm2_is_file(*word))
+			return cli_fail(&c->cli, CLI_USAGE,
+			    "--env needs the ecosystem file, as in `pm2 %s ecosystem.config.js --env %s`",
+			    *c->args.words.items, text_of(c->args.options, "env"));
+	return CLI_OK;
+}
+
 int
 pm2_restart(struct pm2_call *c)
 {
-	return replace_workers(c, c->operands, false);
+	return check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, false) : CLI_USAGE;
 }
 
 int
 pm2_reload(struct pm2_call *c)
 {
-	return replace_workers(c, c->operands, true);
+	return check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, true) : CLI_USAGE;
 }
 
 /* A file is the same script from anywhere, but a command such as npm runs the code in its directory. */

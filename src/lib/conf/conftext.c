@@ -406,6 +406,20 @@ add_inherited(struct str *out, const char *text)
 	parts_done(&p);
 }
 
+void
+conf_text_list_given(const char *text, struct words *out)
+{
+	struct parts p = {0};
+	struct conf_lines l;
+
+	split(text, &(struct conf_edit){0}, &p);
+	for (l = conf_lines_of(str_text(&p.given)); conf_lines_next(&l);)
+		if (*l.key && !memmem(l.line.text, l.line.len, "%(slot)", strlen("%(slot)")))
+			words_add(out, l.key);
+	out->failed |= str_failed(&p.head) || str_failed(&p.given) || l.failed;
+	parts_done(&p);
+}
+
 int
 conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, struct err *e)
 {

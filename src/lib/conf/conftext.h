@@ -36,6 +36,8 @@ void conf_text_get_memo(const char *text, struct str *out);
 bool conf_text_can_hold(const char *entry);
 /* Adds the keys that text sets for the app. */
 void conf_text_list_keys(const char *text, const char *app, struct words *out);
+/* Adds the names of the variables that override the inherited ones, except those that differ from slot to slot. */
+void conf_text_list_given(const char *text, struct words *out);
 
 /* All lists end with NULL, and may be NULL. */
 struct conf_edit {
