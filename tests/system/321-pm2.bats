@@ -280,6 +280,15 @@ serves() {
 	has_variable web B=file
 }
 
+@test "serve is a program in PATH, except in a file" {
+	mock serve 'echo "serving $*"; exec sleep 1000'
+	pm2 start serve -- -s build
+	retry_until 10 has_logged serve 'serving -s build'
+	echo '{apps: [{name: "static", script: "serve"}]}' > apps.json
+	run -1 pm2 start apps.json
+	[[ $output == *"built-in file server"* ]]
+}
+
 @test "restart --watch is a toggle" {
 	pm2 start idle.sh --watch
 	pm2 restart idle --watch

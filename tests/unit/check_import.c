@@ -674,7 +674,8 @@ static const struct {
     {"script: 'x.py', interpreter: './venv/bin/python'",
         "command = ./venv/bin/python x.py\nPYTHONUNBUFFERED = 1"},
     {"script: 'x.sh'", "command = bash x.sh"},
-    {"script: 'x.ts'", "command = bun x.ts"},
+    {"script: 'x.tsx'", "command = bun x.tsx"},
+    {"script: 'x.ts'", "command = node x.ts"}, /* Bun is not installed */
     {"script: 'x.js', interpreter: 'node@18.1.0'", NODE "x.js\nnote interpreter"},
     {"script: 'x.js', interpreter: '/opt/node/bin/node', instances: 2",
         "command = /opt/node/bin/node --enable-source-maps x.js\nworkers = 2\n" CLUSTER},
@@ -739,7 +740,7 @@ static const struct {
     {"script: 'server.js', instances: 2, execute_command: true", "take = fds"},
     {"script: 'x.py', instances: 2", "workers = 2\n!take = node"},
     {"script: 'x.py', exec_mode: 'cluster', instances: 2", "workers = 2\nnote exec_mode"},
-    {"script: 'x.ts', instances: 2", "take = node\nnote exec_mode"},
+    {"script: 'x.ts', interpreter: 'bun', instances: 2", "take = node\nnote exec_mode"},
     {"script: 'server.js', instances: 1e9", "workers = 1\nnote instances"},
     {"script: 'server.js', instances: 'many'", "workers = auto"},
     {"script: 'server.js', autostart: false, instances: 4", "workers = 4\nautostart = no\nnotes 0"},

@@ -166,6 +166,7 @@ fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret)
 		in->format = FORMAT_PM2;
 		in->is_piped = strcmp(file, "-") == 0;
 		in->root = json_incref(cli->pm2->app);
+		in->is_command_line = in->root != NULL;
 		ret->roster = cli->pm2->roster;
 	}
 	code = importfile_read(in);

@@ -27,6 +27,7 @@ struct importfile {
 	const char *file; /* as given, or "standard input" */
 	bool is_piped; /* the file was given as "-" */
 	bool is_direct; /* as in struct import */
+	bool is_command_line; /* as in struct import */
 	size_t first; /* systemd: the first file in cli->args */
 
 	struct str names; /* systemd: all files, for the head of the result */

@@ -183,17 +183,19 @@ take_app(const struct pm2 *shared, const json_t *app, size_t index)
 	struct pm2 p = *shared;
 	const char *script;
 	char place[32], *name;
+	bool is_built_in;
 
 	p.app = app;
 	script = json_is_object(app) ? pm2_get_text(&p, "script") : NULL;
 	name = json_is_object(app) ? make_name(&p, script) : NULL;
 	(void)snprintf(place, sizeof(place), "apps[%zu]", index);
 	p.at = (struct about){.name = script && name ? name : place};
-	if (!script || strcmp(script, "serve") == 0)
+	is_built_in = script && strcmp(script, "serve") == 0 && !p.im->is_command_line;
+	if (!script || is_built_in)
 		p.at.weight = NOTE_ERROR;
 	if (!script)
 		NOTE(&p, "script", "add one", "skipped: it has no script to run");
-	else if (strcmp(script, "serve") == 0)
+	else if (is_built_in)
 		NOTE(&p, "script", "serve the files with a web server such as nginx",
 		    "skipped: `serve` is PM2's built-in file server");
 	else if (name) {

@@ -49,6 +49,9 @@ guess_interpreter(const struct pm2 *p, const char *script)
 		    import_in_path(p->im, "python") == PATH_NONE &&
 		    import_in_path(p->im, "python3") != PATH_NONE)
 			return "python3";
+		if (strcmp(dot, ".ts") == 0 && import_in_path(p->im, "bun") == PATH_NONE &&
+		    import_in_path(p->im, "node") != PATH_NONE)
+			return "node";
 		return known[i].interpreter;
 	}
 	if (kind == PATH_NONE && name == script) {
