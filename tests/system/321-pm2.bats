@@ -54,12 +54,12 @@ enabled() {
 }
 
 @test "a script runs once, keeps its flags, and is found by name, id and path" {
-	run -0 pm2 -s start idle.sh --name 'My Shop' --env production -o out.log -- -i '$HOME'
+	run -0 pm2 -s start -f idle.sh --name 'My Shop' --env production -o out.log -- -i '$HOME'
 	[ -z "$output" ]
 	retry_until 10 has_logged 0 'hello -i $HOME'
 	lists '.name, .pid, (.pm2_env | .status, .exec_mode, .exec_interpreter, .pm_exec_path)' \
 		"My Shop $(brood pid My-Shop) online fork_mode bash $PWD/idle.sh"
-	run -1 pm2 start idle.sh -n 'My Shop'
+	run -1 pm2 start -f idle.sh -n 'My Shop'
 	[[ $output == *"already launched"* ]]
 	pm2 stop idle.sh
 	[ "$(pm2 pid 'My Shop')" = 0 ]
@@ -97,7 +97,7 @@ enabled() {
 	apps 'name: "web"'
 	pm2 start - < apps.json
 	pid=$(pm2 pid web)
-	for line in '' serve 'deploy apps.json live' 'install pm2-logrotate-ext' 'start idle.sh -f' stop \
+	for line in '' serve 'deploy apps.json live' 'install pm2-logrotate-ext' stop \
 		'start idle.sh --namespace x' 'start idle.sh --name' 'start missing.js' 'restart web --bogus' \
 		'restart web -i 2' 'reload apps.json --uid nobody' 'kill web' 'describe absent' 'delete 7' \
 		'start idle.sh -i many' 'restart web --env live' 'reload apps.json web --env live'; do
@@ -287,6 +287,32 @@ serves() {
 	echo '{apps: [{name: "static", script: "serve"}]}' > apps.json
 	run -1 pm2 start apps.json
 	[[ $output == *"built-in file server"* ]]
+}
+
+@test "an app gets PM2_HOME, and finds itself with it even if its HOME differs" {
+	apps 'name: "web", filter_env: true'
+	pm2 start apps.json
+	has_variable web "PM2_HOME=$HOME/.pm2"
+	PM2_HOME=$HOME/.pm2 HOME=$T/other lists .name web
+	PM2_HOME=far pm2 start idle.sh
+	has_variable idle "PM2_HOME=$PWD/far"
+	lists .name web
+}
+
+@test "a scheduled app runs when it is restarted or started by name, and not with all apps" {
+	echo 'echo >> runs' > job.sh
+	echo "{apps: [{script: 'job.sh', autorestart: false,
+		cron_restart: '0 0 1 $((($(date +%-m) + 5) % 12 + 1)) *'}]}" > apps.json
+	pm2 start apps.json
+	pm2 restart apps.json all
+	pm2 reload job
+	[ ! -e runs ]
+	pm2 restart job
+	retry_until 20 test -s runs
+	pm2 stop job
+	rm runs
+	pm2 start job
+	retry_until 20 test -s runs
 }
 
 @test "restart --watch is a toggle" {

@@ -22,8 +22,8 @@ json_int_t
 roster_hash_home(const char *pm2_home)
 {
 	const char *home = getenv("HOME"), *cwd = getenv("PWD");
-	char *usual = import_path(home ? home : "/", ".pm2");
-	char *path = pm2_home && *pm2_home ? import_path(cwd ? cwd : "/", pm2_home) : NULL;
+	char *usual = import_pm2_home(NULL, home, "/");
+	char *path = import_pm2_home(pm2_home, home, cwd ? cwd : "/");
 	bool is_default = !path || (usual && strcmp(path, usual) == 0);
 	uint64_t hash = is_default ? 0 : fnv_add(FNV_BEGIN, path, strlen(path));
 

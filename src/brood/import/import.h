@@ -89,6 +89,10 @@ int import_supervisord(struct import *im, const char *text, size_t len, struct e
  * reads them itself. Also another negative errno: one that is the only one cannot be read. */
 int import_systemd(struct import *im, const struct words *files, struct err *e);
 
+/* Returns the absolute path of PM2's directory (mem_free()), or NULL without memory. pm2_home and home are the
+ * variables PM2_HOME and HOME, or NULL; a relative pm2_home starts at directory. */
+char *import_pm2_home(const char *pm2_home, const char *home, const char *directory);
+
 /* A JavaScript literal as PM2 takes it in a .json: comments, trailing commas, any quotes, bare
  * keys. 0: *ret is a new reference; else as above. file is for messages. */
 int import_literal(const char *file, const char *text, size_t len, json_t **ret, struct err *e);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/import/pm2.h"
 
@@ -246,6 +247,27 @@ add_inherited_variables(struct pm2 *p)
 	str_free(&name);
 }
 
+/* Many apps test PM2_HOME to choose their production settings. */
+static void
+add_pm2_home(struct pm2 *p)
+{
+	struct about at = pm2_about(p, "env");
+	char *path = import_pm2_home(import_variable(p->im, "PM2_HOME"),
+	    import_variable(p->im, "HOME"), p->im->directory);
+
+	p->im->draft.failed |= !path;
+	if (path && !draft_get_env(p->at.app, "PM2_HOME") && draft_is_value(path, strlen(path)))
+		draft_env(&p->im->draft, &at, "PM2_HOME", path);
+	mem_free(path);
+}
+
+char *
+import_pm2_home(const char *pm2_home, const char *home, const char *directory)
+{
+	return pm2_home && *pm2_home ? import_path(directory, pm2_home)
+	                             : import_path(home ? home : "/", ".pm2");
+}
+
 void
 pm2_add_environment(struct pm2 *p)
 {
@@ -285,8 +307,10 @@ pm2_add_environment(struct pm2 *p)
 			NOTE(p, member, "to use them, import again with --env and its name",
 			    "these variables were not imported");
 	}
-	if (p->im->is_direct)
+	if (p->im->is_direct) {
 		add_inherited_variables(p);
+		add_pm2_home(p);
+	}
 	add_instance_var(p);
 	add_increment(p);
 	pm2_refer_in_command(p);

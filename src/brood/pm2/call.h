@@ -18,6 +18,7 @@ struct pm2_call {
 	 *	name, instance, slot	brood's names for it
 	 *	workers, background	its app's number of workers, and whether that app is saved
 	 *	user, scheduled		whom it runs as, if that is set; whether it is a job between runs
+	 *	job			whether its app has a schedule, even if it is stopped
 	 *	flags			the settings of an app that was started without a file
 	 *	shown			its entry in `pm2 jlist` */
 	json_t *workers;

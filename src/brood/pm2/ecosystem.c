@@ -313,10 +313,32 @@ check_env_option(const struct pm2_call *c)
 	return CLI_OK;
 }
 
+/* A restart only puts a scheduled app back on its schedule. Under PM2, naming it also runs it. A deploy script that
+ * restarts a file or all apps is not asking for that. */
+static int
+restart_and_run_jobs(struct pm2_call *c, const char *const *words)
+{
+	int code = replace_workers(c, words, false);
+	json_t *jobs = json_array(), *found, *apps, *w;
+
+	for (; code == CLI_OK && *words; words++) {
+		found = pm2_is_file(*words) || strcmp(*words, "all") == 0 ? NULL : pm2_match(c, *words);
+		w = json_array_get(found, 0);
+		if (json_is_true(json_object_get(w, "job")))
+			(void)json_array_extend(jobs, found);
+		json_decref(found);
+	}
+	apps = pm2_group(jobs);
+	code |= pm2_run_verb(c, verb_find("run-now"), apps);
+	json_decref(apps);
+	json_decref(jobs);
+	return code;
+}
+
 int
 pm2_restart(struct pm2_call *c)
 {
-	return check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, false) : CLI_USAGE;
+	return check_env_option(c) == CLI_OK ? restart_and_run_jobs(c, c->operands) : CLI_USAGE;
 }
 
 int
@@ -358,8 +380,9 @@ start_listed(struct pm2_call *c, struct ecosystem *e, const json_t *worker)
 		    "delete that app, or choose another --name",
 		    name);
 	if (is_up)
-		return cli_fail(
-		    &c->cli, CLI_FAILED, "%s is already launched; use `pm2 restart`", name);
+		return cli_fail(&c->cli, CLI_FAILED,
+		    "%s is already launched; use `pm2 restart`, or give this copy its own --name",
+		    name);
 	if (!is_same)
 		return deploy_ecosystem(c, e);
 	return replace_workers(c, (const char *const[]){name, NULL}, false);
@@ -403,9 +426,6 @@ pm2_start(struct pm2_call *c)
 {
 	int code = CLI_OK;
 
-	if (pm2_has_option(c, "force"))
-		return cli_fail(
-		    &c->cli, CLI_USAGE, "start -f is not supported; give each copy its own --name");
 	if (!*c->operands)
 		return deploy_file(c, "ecosystem.config.js", NULL);
 	if (is_foreground(c) && c->operands[1])
@@ -413,7 +433,7 @@ pm2_start(struct pm2_call *c)
 		    &c->cli, CLI_USAGE, "put \"--\" before the arguments of %s", *c->operands);
 	for (const char *const *word = c->operands; *word; word++)
 		code |= pm2_is_file(*word) || names_app(c, *word)
-		            ? replace_workers(c, (const char *const[]){*word, NULL}, false)
+		            ? restart_and_run_jobs(c, (const char *const[]){*word, NULL})
 		            : start_script(c, *word);
 	return code;
 }

@@ -33,7 +33,9 @@ load_if_owned(const char *text, const json_t *memo, bool is_background)
 		home = number_of(memo, "home");
 	else if (app && app->compat == COMPAT_PM2 && is_background) /* started by brood 0.4.0 */
 		home = roster_hash_home(inherited);
-	if (home == roster_hash_home(getenv("PM2_HOME")))
+	/* An app with a HOME of its own may call pm2, and has another idea of the default PM2_HOME. */
+	if (home == roster_hash_home(getenv("PM2_HOME")) ||
+	    (home >= 0 && inherited && roster_hash_home(inherited) == roster_hash_home(getenv("PM2_HOME"))))
 		return conf;
 	conf_unref(conf);
 	return NULL;
@@ -130,10 +132,10 @@ add_instance(struct pm2_call *c, const struct instance *in, const json_t *source
 
 		for (int k = 0; a && k < workers; k++)
 			r |= json_array_append_new(c->workers,
-			    json_pack("{ss ss si si sb ss* sb sO* so}", "name", a->name, "instance",
+			    json_pack("{ss ss si si sb ss* sb sb sO* so}", "name", a->name, "instance",
 			        in->name, "slot", k, "workers", workers, "background",
 			        is_background, "user", a->user, "scheduled",
-			        *text_of(app, "next_run") != '\0', "flags",
+			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL, "flags",
 			        json_object_get(memo, "flags"), "shown",
 			        describe_slot(in, a, memo, app,
 			            json_array_get(json_object_get(app, "slots"), (size_t)k))));
