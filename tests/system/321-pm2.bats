@@ -104,6 +104,8 @@ enabled() {
 		# shellcheck disable=SC2086 # several words
 		run -1 brood pm2 $line
 	done
+	pm2 flush absent
+	pm2 logs absent
 	pm2 install pm2-logrotate
 	pm2 set pm2-logrotate:retain 3
 	pm2 update
@@ -204,10 +206,13 @@ enabled() {
 	[ -z "$(enabled)" ]
 }
 
-@test "startup installs the unit, and prints nothing for a shell to run" {
+@test "startup installs the unit, and prints one harmless line for a shell to run" {
 	mock systemctl "echo $T/systemd/system $T/systemd/user"
 	pm2 startup systemd --hp "$HOME" > printed
-	[ ! -s printed ]
+	[ "$(grep -c sudo printed) $(wc -l < printed)" = '1 1' ]
+	mock sudo 'exit 1'
+	sh -e printed
+	$(pm2 startup 2>&1 | tail -n 1)
 	grep 'start --all' "$T"/systemd/*/brood.service
 	run -1 pm2 startup -u no-such-user
 }

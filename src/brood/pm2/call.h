@@ -14,6 +14,7 @@ struct pm2_call {
 	struct pm2_args args;
 	const char *const *operands; /* NULL-terminated */
 	bool is_runtime; /* called as pm2-runtime */
+	bool allows_unknown; /* an operand without a match is only a warning, as in PM2 */
 	/* The PM2 workers, sorted by id. Each is an object with:
 	 *	name, instance, slot	brood's names for it
 	 *	workers, background	its app's number of workers, and whether that app is saved

@@ -1,6 +1,7 @@
 /*
  * save: save, resurrect and startup. Every app is saved anyway, so PM2's dump is the set of enabled PM2 apps.
  */
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "brood/systemctl.h"
 #include "lib/client/member.h"
 #include "lib/linux/cred.h"
+#include "lib/util/fd.h"
 
 static bool
 is_running(const struct pm2_call *c, const char *instance)
@@ -110,13 +112,18 @@ pm2_startup(struct pm2_call *c)
 {
 	const char *name = text_of(c->args.settings, "uid");
 	struct cred_user user = {.uid = geteuid()};
-	int code;
+	int code, out;
 
-	(void)dup2(STDERR_FILENO, STDOUT_FILENO); /* scripts pipe the output into a shell */
 	if (*name && cred_lookup(name, NULL, &user) < 0)
 		return cli_fail(&c->cli, CLI_FAILED, "there is no user \"%s\"", name);
+	/* Scripts look for PM2's sudo command, with grep or as the last line, and run it. */
+	out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+	(void)dup2(STDERR_FILENO, STDOUT_FILENO);
 	code = user.uid == geteuid() ? boot_set_up(&c->cli, &(struct saved_list){0})
 	                             : prepare_other_user(&c->cli, name, user.uid);
+	(void)fflush(stdout);
+	(void)dprintf(out, "true # brood has no sudo command for you to run\n");
+	fd_close(&out);
 	cred_user_free(&user);
 	return code;
 }

@@ -58,7 +58,10 @@ select_word(const struct pm2_call *c, const char *word, json_t *out)
 	             strcmp(word, text_of(pm2_shown(first), "name")) != 0;
 	int code = CLI_FAILED;
 
-	if (!first)
+	if (!first && c->allows_unknown && !c->is_incomplete) {
+		cli_hint(&c->cli, "warning: process %s not found; see `pm2 list`", word);
+		code = CLI_OK;
+	} else if (!first)
 		cli_fail(&c->cli, code, "process %s not found; see `pm2 list`", word);
 	else if (is_id && c->is_renumbered)
 		cli_fail(&c->cli, code, "id %s may have changed; see `pm2 list`", word);
