@@ -320,6 +320,20 @@ serves() {
 	retry_until 20 test -s runs
 }
 
+@test "the first reload that closes a port in fork mode names the remedy" {
+	need node curl
+	write_bot
+	echo 'setInterval(() => {}, 1000)' > queue.js
+	RELEASE=v1 pm2 start bot.js queue.js
+	retry_until 20 serves v1
+	run -0 pm2 reload queue
+	[[ $output != *"fork mode"* ]]
+	run -0 pm2 reload bot
+	[[ $output == *"bot runs in fork mode"*"-i 1"* ]]
+	run -0 pm2 reload bot
+	[[ $output != *"fork mode"* ]]
+}
+
 @test "restart --watch is a toggle" {
 	pm2 start idle.sh --watch
 	pm2 restart idle --watch

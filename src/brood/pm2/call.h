@@ -20,6 +20,7 @@ struct pm2_call {
 	 *	workers, background	its app's number of workers, and whether that app is saved
 	 *	user, scheduled		whom it runs as, if that is set; whether it is a job between runs
 	 *	job			whether its app has a schedule, even if it is stopped
+	 *	binds			whether it is in fork mode, and brood cannot hold a port for it
 	 *	flags			the settings of an app that was started without a file
 	 *	shown			its entry in `pm2 jlist` */
 	json_t *workers;
@@ -57,6 +58,8 @@ int pm2_refresh(struct pm2_call *c, const struct words *started);
 /* Disables an app before it is deleted, and has pm2_refresh() enable it when it has been re-created. NULL
  * forgets all such apps. */
 int pm2_suspend_boot(struct pm2_call *c, const char *name);
+/* Records that an app has had the advice about fork mode. Returns false if it had it before. */
+bool pm2_mark_advised(struct pm2_call *c, const char *name);
 
 /* select.c */
 /* Returns true if PM2 takes the word for an ecosystem file. */

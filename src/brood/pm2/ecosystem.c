@@ -16,6 +16,8 @@
 #include "brood/start/served.h"
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
+#include "lib/linux/holder.h"
+#include "lib/linux/proc.h"
 #include "lib/proto/foreign.h"
 #include "lib/proto/printable.h"
 #include "lib/util/err.h"
@@ -341,10 +343,51 @@ pm2_restart(struct pm2_call *c)
 	return check_env_option(c) == CLI_OK ? restart_and_run_jobs(c, c->operands) : CLI_USAGE;
 }
 
+/* Returns true if the worker or one of its descendants has a listening TCP socket. */
+static bool
+is_listening(const json_t *worker)
+{
+	pid_t pids[64] = {(pid_t)number_of(pm2_shown(worker), "pid")};
+	int n = pids[0] > 0 ? proc_descendants(pids[0], pids + 1, 63) : -1;
+	struct holder_table table = {0};
+	struct holder_place place;
+	bool listens = n >= 0 && holder_places(&table, pids, 1 + (size_t)n, &place, 1) > 0;
+
+	holder_table_done(&table);
+	return listens;
+}
+
+/* `before` is the list before a reload. Only the processes show whether an app in fork mode has a port. */
+static void
+advise_cluster_mode(struct pm2_call *c, const json_t *before)
+{
+	const json_t *old, *now;
+
+	for (size_t i = 0; (old = json_array_get(before, i)); i++) {
+		json_int_t pid = number_of(pm2_shown(old), "pid");
+
+		now = find_worker(c, text_of(old, "name"));
+		if (pid > 0 && number_of(old, "slot") == number_of(now, "slot") &&
+		    pid != number_of(pm2_shown(now), "pid") &&
+		    json_is_true(json_object_get(now, "binds")) && is_listening(now) &&
+		    pm2_mark_advised(c, text_of(now, "name")))
+			cli_hint(&c->cli,
+			    "%s runs in fork mode, so its port was closed during the reload; to keep it open, %s",
+			    text_of(pm2_shown(now), "name"),
+			    json_object_get(now, "flags") ? "start it with -i 1" : "set exec_mode: \"cluster\"");
+	}
+}
+
 int
 pm2_reload(struct pm2_call *c)
 {
-	return check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, true) : CLI_USAGE;
+	json_t *before = json_incref(c->workers);
+	int code = check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, true) : CLI_USAGE;
+
+	if (code == CLI_OK && pm2_refresh(c, NULL) == CLI_OK)
+		advise_cluster_mode(c, before);
+	json_decref(before);
+	return code;
 }
 
 /* A file is the same script from anywhere, but a command such as npm runs the code in its directory. */

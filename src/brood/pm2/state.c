@@ -6,6 +6,7 @@
  *	ids	instance -> APP.SLOT -> [id, restarts last seen, starts among them, was stopped]
  *	next	the next id
  *	saved	the apps that were enabled when they were deleted, each with true
+ *	advised	the apps that have had the advice about fork mode, each with true; may be missing
  *
  * The lock also covers the scan of the masters, so an older list never overwrites a newer one. It is not held
  * while an app starts, because that app may call pm2.
@@ -122,6 +123,19 @@ pm2_suspend_boot(struct pm2_call *c, const char *name)
 	else if (code == CLI_OK)
 		(void)json_object_clear(s.saved);
 	return close_state(c, &s, code);
+}
+
+bool
+pm2_mark_advised(struct pm2_call *c, const char *name)
+{
+	struct pm2_state s;
+	int code = open_state(c, &s);
+	bool is_new = !json_object_get(json_object_get(s.root, "advised"), name);
+
+	if (!json_is_object(json_object_get(s.root, "advised")))
+		(void)json_object_set_new(s.root, "advised", json_object());
+	(void)json_object_set_new(json_object_get(s.root, "advised"), name, json_true());
+	return close_state(c, &s, code) == CLI_OK && is_new;
 }
 
 /* Gives the worker its stored id or the next one, and returns its new entry. A master counts a start after a

@@ -132,10 +132,11 @@ add_instance(struct pm2_call *c, const struct instance *in, const json_t *source
 
 		for (int k = 0; a && k < workers; k++)
 			r |= json_array_append_new(c->workers,
-			    json_pack("{ss ss si si sb ss* sb sb sO* so}", "name", a->name, "instance",
+			    json_pack("{ss ss si si sb ss* sb sb sb sO* so}", "name", a->name, "instance",
 			        in->name, "slot", k, "workers", workers, "background",
 			        is_background, "user", a->user, "scheduled",
-			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL, "flags",
+			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL, "binds",
+			        a->take == TAKE_FDS && a->handover == HANDOVER_AFTER && a->listen_len == 0, "flags",
 			        json_object_get(memo, "flags"), "shown",
 			        describe_slot(in, a, memo, app,
 			            json_array_get(json_object_get(app, "slots"), (size_t)k))));
