@@ -334,6 +334,24 @@ serves() {
 	[[ $output != *"fork mode"* ]]
 }
 
+@test "pm2-runtime prints each line once, on its own stream, although it also goes to files" {
+	echo 'echo good; echo bad >&2' > job.sh
+	pm2-runtime job.sh --no-autorestart -o out.log -e err.log -l all.log > printed 2> said
+	[ "$(cat printed out.log err.log | xargs)" = 'good good bad' ]
+	[ "$(grep -x 'good\|bad' said)" = bad ]
+	[ "$(sort all.log | xargs)" = 'bad good' ]
+	pm2-runtime job.sh --no-autorestart -o out.log > printed 2>&1
+	[ "$(grep -x 'good\|bad' printed | sort | xargs)" = 'bad good' ]
+}
+
+@test "a TypeScript file runs on Bun if that is installed" {
+	mock bun 'exec sleep 1000'
+	mock node 'exit 1'
+	touch index.ts
+	pm2 start index.ts
+	lists .pm2_env.exec_interpreter bun
+}
+
 @test "restart --watch is a toggle" {
 	pm2 start idle.sh --watch
 	pm2 restart idle --watch

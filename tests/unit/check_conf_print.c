@@ -105,7 +105,7 @@ static const char *const lines[] = {
     "probe = none", "probe = exec:a 'b c' $${X} %(slot)", "probe_interval = 1500ms",
     "probe_timeout = 1m", "probe_failures = 1", "message_max = 1M", "orphans = leave",
     "log = file:/a b $HOME", "log = none", "log = journal", "log_lines = json",
-    "log_err = file:/e", "log_err = inherit", "log_copy = /c", "log_time = local",
+    "log_err = file:/e", "log_err = inherit", "log_copy = /c", "log_echo = yes", "log_time = local",
     "sandbox_read = /a 'b c' -d $${X}", "sandbox_write = none", "sandbox_write = ./none",
     "sandbox_connect = 443 5432", "sandbox_connect = none", "max_cpu = 250%",
     "log_line_max = 200", "log_overflow = drop"};

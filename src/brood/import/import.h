@@ -63,6 +63,7 @@ struct import {
 	 * contain secrets, and needs no notes about the conversion itself. */
 	bool is_direct;
 	bool is_foreground; /* it runs under `brood run`, whose output may be a container's only log */
+	bool is_runtime; /* it runs in the foreground under `brood pm2` or pm2-runtime */
 	bool is_command_line; /* pm2: the file was made from the words of `pm2 start SCRIPT` */
 	bool wants_cluster; /* a --set option needs Node.js to be a cluster worker */
 	const char *shell; /* runs the lines that need one; NULL: sh */

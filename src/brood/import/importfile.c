@@ -350,6 +350,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .file_directory = j->directory,
 	    .is_direct = j->is_direct,
 	    .is_foreground = j->is_direct && j->cli->verb->file == FILE_RUNS,
+	    .is_runtime = j->cli->pm2 && j->cli->verb->file == FILE_RUNS,
 	    .is_command_line = j->is_command_line,
 	    .wants_cluster = wants_cluster(j->cli),
 	    .environment = environment,

@@ -356,12 +356,13 @@ output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
 		if (log.kind == LOG_TO_FILE && conf->log_mkdir)
 			err = logwriter_make_directory(log.path, e);
 		if (err == 0)
-			err = open_sink(o, log.kind, log.path, &conf->log_rotation, i + 1,
-			    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);
+			err = open_sink(o, log.kind, log.path, &conf->log_rotation,
+			    i == CONF_OUT || i == CONF_ECHO_OUT ? STDOUT_FILENO : STDERR_FILENO,
+			    conf->log_lines != LOGRECORD_TEXT || i >= CONF_COPY, &sinks[i], e);
 		/* No line is lost without the copy, so it must not keep the app down. */
-		if (err < 0 && i == CONF_COPY) {
-			log_error("log_refused", NULL, "%s: running without log_copy: %s", conf->name,
-			    e->text);
+		if (err < 0 && i >= CONF_COPY) {
+			log_error("log_refused", NULL, "%s: running without %s: %s", conf->name,
+			    log.key, e->text);
 			err = 0;
 		}
 	}

@@ -24,6 +24,8 @@
 #include "broodd/output/screenline.h"
 #include "broodd/output/source.h"
 
+enum copy { COPY_FILE, COPY_ECHO, COPIES }; /* log_copy and log_echo */
+
 struct stream {
 	struct output_source *source;
 	uv_poll_t poll;
@@ -41,7 +43,7 @@ struct stream {
 	uint64_t show_at_ms; /* uv_now() at which it gets the rest; 0 = not planned */
 	unsigned blanks; /* empty lines that are held back */
 	uint64_t lost; /* lost lines, not reported yet */
-	uint64_t copy_lost; /* the same for log_copy */
+	uint64_t copy_lost[COPIES]; /* the same for its copies */
 };
 
 struct output_source {
@@ -69,11 +71,12 @@ stream_sink(const struct stream *st)
 	return st->source->app->sinks[st->is_stderr];
 }
 
-/* Returns the sink of log_copy, unless the stream goes there anyway. */
+/* Returns the sink of that copy, unless the stream goes there anyway. Such a sink takes records. */
 static struct sink *
-stream_copy_sink(const struct stream *st)
+stream_copy_sink(const struct stream *st, enum copy which)
 {
-	struct sink *copy = st->source->app->sinks[CONF_COPY];
+	struct sink *copy =
+	    st->source->app->sinks[which == COPY_FILE ? CONF_COPY : CONF_ECHO_OUT + st->is_stderr];
 
 	return copy == stream_sink(st) ? NULL : copy;
 }
@@ -81,9 +84,10 @@ stream_copy_sink(const struct stream *st)
 static bool
 stream_must_wait(const struct stream *st)
 {
-	const struct sink *sink = stream_sink(st), *copy = stream_copy_sink(st);
+	const struct sink *sink = stream_sink(st), *copy = stream_copy_sink(st, COPY_FILE),
+	                  *echo = stream_copy_sink(st, COPY_ECHO);
 
-	return ((sink && sink->full) || (copy && copy->full)) &&
+	return ((sink && sink->full) || (copy && copy->full) || (echo && echo->full)) &&
 	       st->source->overflow == OVERFLOW_BLOCK;
 }
 
@@ -198,18 +202,21 @@ count_lost(struct stream *st, uint64_t lines)
 	st->source->dropped += lines;
 }
 
-/* Writes len bytes, which hold that many lines, to log_copy. */
+/* Writes len bytes, which hold that many lines, to the stream's copies. */
 static void
 stream_copy(struct stream *st, const char *text, size_t len, uint64_t lines, bool partial)
 {
-	struct sink *copy = stream_copy_sink(st);
-	struct logrecord head;
+	for (enum copy i = 0; i < COPIES; i++) {
+		struct sink *copy = stream_copy_sink(st, i);
+		struct logrecord head;
 
-	if (!copy)
-		return;
-	head = make_head(st, st->copy_lost, len, partial);
-	st->copy_lost = sink_put_record(copy, stream_giver(st), &head, text) ? 0 : head.lost + lines;
-	sink_flush(copy);
+		if (!copy)
+			continue;
+		head = make_head(st, st->copy_lost[i], len, partial);
+		st->copy_lost[i] =
+		    sink_put_record(copy, stream_giver(st), &head, text) ? 0 : head.lost + lines;
+		sink_flush(copy);
+	}
 }
 
 /* Gives the lines that stream_to_sink() has collected to the log writers. */
@@ -279,7 +286,7 @@ stream_to_sink(struct stream *st, const char *text, size_t len, bool partial)
 {
 	const struct sink *sink = stream_sink(st);
 
-	if ((sink && sink->takes_records) || stream_copy_sink(st))
+	if ((sink && sink->takes_records) || stream_copy_sink(st, COPY_FILE))
 		stream_to_batch(st, text, len, partial);
 	if (sink && !sink->takes_records)
 		stream_print(st, text, len, partial);

@@ -280,6 +280,7 @@ struct conf_app {
 	enum conf_log_kind log_err;
 	char *log_err_path;
 	char *log_copy; /* path of a file that gets both streams too, or NULL */
+	bool log_echo; /* a stream that goes to a file also goes where LOG_TO_INHERIT sends it */
 	bool log_mkdir;			/* missing directories of these files are created */
 	enum conf_log_time log_time;
 	struct rotation log_rotation;
@@ -421,9 +422,9 @@ conf_app_has_ready_delay(const struct conf_app *app)
 	return app->ready == READY_DELAY || app->ready == READY_UPTIME;
 }
 
-enum conf_output { CONF_OUT, CONF_ERR, CONF_COPY, CONF_OUTPUTS };
+enum conf_output { CONF_OUT, CONF_ERR, CONF_COPY, CONF_ECHO_OUT, CONF_ECHO_ERR, CONF_OUTPUTS };
 
-/* Where standard output, standard error or the copy of both goes. */
+/* Where standard output, standard error, the copy of both or the echo of one goes. */
 struct conf_log {
 	const char *key; /* the key that decides this, for messages */
 	enum conf_log_kind kind;
@@ -433,6 +434,12 @@ struct conf_log {
 static inline struct conf_log
 conf_app_log(const struct conf_app *app, enum conf_output output)
 {
+	if (output >= CONF_ECHO_OUT) {
+		bool is_err = output == CONF_ECHO_ERR && app->log_err_set;
+		bool echoes = app->log_echo && (is_err ? app->log_err : app->log) == LOG_TO_FILE;
+
+		return (struct conf_log){"log_echo", echoes ? LOG_TO_INHERIT : LOG_TO_NONE, NULL};
+	}
 	if (output == CONF_COPY)
 		return (struct conf_log){
 		    "log_copy", app->log_copy ? LOG_TO_FILE : LOG_TO_NONE, app->log_copy};

@@ -478,6 +478,8 @@ const struct key schema[] = {
 		"as log."},
     {IN_APP(log_copy), .name = "log_copy", .type = &type_text, .sample = "combined.log",
 	.help = "A file that gets a copy of both standard output and standard error."},
+    {IN_APP(log_echo), .name = "log_echo", .type = &type_bool, .def = "no",
+	.help = "Lines that log or log_err sends to a file also go to the master's output."},
     {IN_APP(log_time), .name = "log_time", .type = &type_choice, .choices = log_times,
 	.def = "utc",
 	.help = "Timestamps in log files: utc, or local (the master's time zone, with its "
