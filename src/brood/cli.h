@@ -60,7 +60,7 @@ struct cli {
 	bool bare; /* brood without a verb */
 	/* Only `brood pm2` sets these. */
 	bool raw; /* logs: no prefix */
-	bool stop_first; /* deploy: the parameter of that name in brood-protocol(7) */
+	bool stop_first; /* a restart rather than a reload; see `deploy` in brood-protocol(7) */
 	const struct fileapps_input *pm2;
 	/* arguments after the verb */
 	char **args;

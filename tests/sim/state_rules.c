@@ -36,7 +36,8 @@ check_ready_kept(struct sim *s, const struct app *a, unsigned i)
 	slack = r->to->conf->max_unavailable > r->from->conf->max_unavailable
 	            ? r->to->conf->max_unavailable
 	            : r->from->conf->max_unavailable;
-	if (r->to->conf->handover != HANDOVER_BESIDE || r->from->conf->handover != HANDOVER_BESIDE ||
+	if (r->to->conf->handover != HANDOVER_BESIDE ||
+	    r->from->conf->handover != HANDOVER_BESIDE ||
 	    ((const struct launch *)r->to->launch)->stops_first)
 		slack++; /* an old process ends first */
 	floor_ready = s->ready_at_start[i];

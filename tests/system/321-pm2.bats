@@ -212,6 +212,7 @@ enabled() {
 	[ "$(grep -c sudo printed) $(wc -l < printed)" = '1 1' ]
 	mock sudo 'exit 1'
 	sh -e printed
+	# shellcheck disable=SC2091 # scripts run the line this way too
 	$(pm2 startup 2>&1 | tail -n 1)
 	grep 'start --all' "$T"/systemd/*/brood.service
 	run -1 pm2 startup -u no-such-user
@@ -298,7 +299,8 @@ serves() {
 	apps 'name: "web", filter_env: true'
 	pm2 start apps.json
 	has_variable web "PM2_HOME=$HOME/.pm2"
-	PM2_HOME=$HOME/.pm2 HOME=$T/other lists .name web
+	home=$HOME/.pm2
+	PM2_HOME=$home HOME=$T/other lists .name web
 	PM2_HOME=far pm2 start idle.sh
 	has_variable idle "PM2_HOME=$PWD/far"
 	lists .name web

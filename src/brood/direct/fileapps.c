@@ -268,7 +268,8 @@ add_pm2_memo(const struct fileapps *fa, const struct fileapp *apps, size_t len, 
 	for (const struct fileapp *app = apps; app < apps + len; app++) {
 		const struct draft_app *source = fa->draft.apps[app->index];
 
-		(void)json_object_set_new(scripts, app->name, json_string(draft_get_script(source)));
+		(void)json_object_set_new(
+		    scripts, app->name, json_string(draft_get_script(source)));
 		for (size_t i = 0; (name = draft_get_assigned(source, i)); i++)
 			(void)json_object_set_new(assigned, name, json_true());
 	}

@@ -81,6 +81,8 @@ int pm2_select_file(const struct pm2_call *c, const char *file, json_t *out);
 int pm2_start(struct pm2_call *c);
 int pm2_restart(struct pm2_call *c);
 int pm2_reload(struct pm2_call *c);
+/* Names the remedy, once per app, if a reload that began at since_ms (wall clock) has closed a port. */
+void pm2_advise_cluster_mode(struct pm2_call *c, uint64_t since_ms);
 
 /* save.c */
 int pm2_save(struct pm2_call *c);

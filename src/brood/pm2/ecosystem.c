@@ -207,7 +207,8 @@ add_overrides(const char *text, const struct words *shell, struct words *out)
 
 	conf_text_list_given(text, &given);
 	for (size_t k = 0; k < given.len; k++)
-		for (size_t i = 0; !json_object_get(assigned, given.items[k]) && i < shell->len; i++)
+		for (size_t i = 0; !json_object_get(assigned, given.items[k]) && i < shell->len;
+		     i++)
 			if (word_begins(shell->items[i], given.items[k]) &&
 			    shell->items[i][strlen(given.items[k])] == '=')
 				words_add(out, shell->items[i]);
@@ -216,9 +217,9 @@ add_overrides(const char *text, const struct words *shell, struct words *out)
 	json_decref(memo);
 }
 
-/* Restarts or reloads with --update-env. Unlike `brood reload`, this removes no variable. */
+/* Restarts or reloads an app or one worker. Unlike `brood reload`, this removes no variable with --update-env. */
 static int
-update_target(const struct cli *cli, struct target *t, bool reloads)
+replace_target(const struct cli *cli, struct target *t)
 {
 	struct words shell = {0}, overrides = {0};
 	struct conf_edit edit = {.keeps_inherited = true};
@@ -227,18 +228,21 @@ update_target(const struct cli *cli, struct target *t, bool reloads)
 	struct err e;
 	int code;
 
-	served_get_text(&t->instance, &old);
-	foreign_add_passable(&shell, environ);
-	add_overrides(str_text(&old), &shell, &overrides);
+	if (cli->update_env && !target_is_down(t)) {
+		served_get_text(&t->instance, &old);
+		foreign_add_passable(&shell, environ);
+		add_overrides(str_text(&old), &shell, &overrides);
+	}
 	edit.environ = (const char *const *)shell.items;
 	edit.variables = (const char *const *)overrides.items;
 	restart.verb = verb_find("restart");
-	restart.variables = (struct string_list){(const char **)(void *)overrides.items, overrides.len};
+	restart.variables =
+	    (struct string_list){(const char **)(void *)overrides.items, overrides.len};
 	if (overrides.failed)
 		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
-	else if (!reloads)
+	else if (cli->stop_first || (t->app && strcmp(t->app, t->name) != 0))
 		code = cmd_restart(&restart, t);
-	else if (conf_text_edit(str_text(&old), &edit, &text, &e) < 0)
+	else if (cli->update_env && conf_text_edit(str_text(&old), &edit, &text, &e) < 0)
 		code = cli_fail(cli, CLI_FAILED, "%s", e.text);
 	else
 		code = deploy_to_master(cli, t, t->name, text.data);
@@ -247,20 +251,6 @@ update_target(const struct cli *cli, struct target *t, bool reloads)
 	str_free(&old);
 	str_free(&text);
 	return code;
-}
-
-static int
-restart_target(const struct cli *cli, struct target *t)
-{
-	return cli->update_env && !target_is_down(t) ? update_target(cli, t, false) : cmd_restart(cli, t);
-}
-
-static int
-reload_target(const struct cli *cli, struct target *t)
-{
-	if (t->app && strcmp(t->app, t->name) != 0) /* one worker */
-		return cmd_restart(cli, t);
-	return cli->update_env ? update_target(cli, t, true) : deploy_to_master(cli, t, t->name, NULL);
 }
 
 /* One worker cannot start without its app, or have settings of its own. Then the others are selected too. */
@@ -277,7 +267,7 @@ add_siblings(const struct pm2_call *c, const json_t *worker, json_t *out)
 }
 
 static int
-replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
+replace_workers(struct pm2_call *c, const char *const *words)
 {
 	json_t *workers = json_array(), *unchanged = json_array(), *apps, *app;
 	struct verb verb = *verb_find("restart");
@@ -295,7 +285,7 @@ replace_workers(struct pm2_call *c, const char *const *words, bool reloads)
 			code |= deploy_with_flags(c, app);
 		else
 			(void)json_array_append(unchanged, app);
-	verb.run = reloads ? reload_target : restart_target;
+	verb.run = replace_target;
 	code |= pm2_run_verb(c, &verb, unchanged);
 	json_decref(unchanged);
 	json_decref(apps);
@@ -320,13 +310,13 @@ check_env_option(const struct pm2_call *c)
 static int
 restart_and_run_jobs(struct pm2_call *c, const char *const *words)
 {
-	int code = replace_workers(c, words, false);
-	json_t *jobs = json_array(), *found, *apps, *w;
+	int code = replace_workers(c, words);
+	json_t *jobs = json_array(), *found, *apps;
 
 	for (; code == CLI_OK && *words; words++) {
-		found = pm2_is_file(*words) || strcmp(*words, "all") == 0 ? NULL : pm2_match(c, *words);
-		w = json_array_get(found, 0);
-		if (json_is_true(json_object_get(w, "job")))
+		found =
+		    pm2_is_file(*words) || strcmp(*words, "all") == 0 ? NULL : pm2_match(c, *words);
+		if (json_is_true(json_object_get(json_array_get(found, 0), "job")))
 			(void)json_array_extend(jobs, found);
 		json_decref(found);
 	}
@@ -357,37 +347,27 @@ is_listening(const json_t *worker)
 	return listens;
 }
 
-/* `before` is the list before a reload. Only the processes show whether an app in fork mode has a port. */
-static void
-advise_cluster_mode(struct pm2_call *c, const json_t *before)
+void
+pm2_advise_cluster_mode(struct pm2_call *c, uint64_t since_ms)
 {
-	const json_t *old, *now;
+	const json_t *w;
 
-	for (size_t i = 0; (old = json_array_get(before, i)); i++) {
-		json_int_t pid = number_of(pm2_shown(old), "pid");
-
-		now = find_worker(c, text_of(old, "name"));
-		if (pid > 0 && number_of(old, "slot") == number_of(now, "slot") &&
-		    pid != number_of(pm2_shown(now), "pid") &&
-		    json_is_true(json_object_get(now, "binds")) && is_listening(now) &&
-		    pm2_mark_advised(c, text_of(now, "name")))
+	for (size_t i = 0; (w = json_array_get(c->workers, i)); i++)
+		if (json_is_true(json_object_get(w, "binds")) &&
+		    number_of(pm2_env_of(w), "restart_time") > 0 &&
+		    number_of(pm2_env_of(w), "pm_uptime") >= (json_int_t)since_ms &&
+		    is_listening(w) && pm2_mark_advised(c, text_of(w, "name")))
 			cli_hint(&c->cli,
-			    "%s runs in fork mode, so its port was closed during the reload; to keep it open, %s",
-			    text_of(pm2_shown(now), "name"),
-			    json_object_get(now, "flags") ? "start it with -i 1" : "set exec_mode: \"cluster\"");
-	}
+			    "%s runs in fork mode, so it refuses clients during a reload; to avoid that, %s",
+			    text_of(pm2_shown(w), "name"),
+			    json_object_get(w, "flags") ? "start it with -i 1"
+			                                : "set exec_mode: \"cluster\"");
 }
 
 int
 pm2_reload(struct pm2_call *c)
 {
-	json_t *before = json_incref(c->workers);
-	int code = check_env_option(c) == CLI_OK ? replace_workers(c, c->operands, true) : CLI_USAGE;
-
-	if (code == CLI_OK && pm2_refresh(c, NULL) == CLI_OK)
-		advise_cluster_mode(c, before);
-	json_decref(before);
-	return code;
+	return check_env_option(c) == CLI_OK ? replace_workers(c, c->operands) : CLI_USAGE;
 }
 
 /* A file is the same script from anywhere, but a command such as npm runs the code in its directory. */
@@ -428,7 +408,7 @@ start_listed(struct pm2_call *c, struct ecosystem *e, const json_t *worker)
 		    name);
 	if (!is_same)
 		return deploy_ecosystem(c, e);
-	return replace_workers(c, (const char *const[]){name, NULL}, false);
+	return replace_workers(c, (const char *const[]){name, NULL});
 }
 
 static int

@@ -9,6 +9,7 @@
 #include "brood/resolve.h"
 #include "brood/start/session.h"
 #include "lib/client/member.h"
+#include "lib/util/clock.h"
 #include "lib/util/err.h"
 
 #define PM2_VERSION "7.0.0" /* whose command line this is */
@@ -151,6 +152,7 @@ run_pm2_command(struct pm2_call *c, const struct pm2_command *command)
 	bool is_silent = pm2_has_option(c, "silent") ||
 	                 word_is("true", (const char *const[]){getenv("PM2_SILENT"), NULL});
 	size_t len = c->args.words.len - 1;
+	uint64_t since_ms = clock_wall_ms();
 	int code;
 
 	if (len < command->operands_min || len > command->operands_max)
@@ -175,6 +177,8 @@ run_pm2_command(struct pm2_call *c, const struct pm2_command *command)
 	code = command->run ? command->run(c) : run_on_operands(c, verb_find(command->verb));
 	if (command->output == OUTPUT_LIST && pm2_refresh(c, NULL) == CLI_OK && code == CLI_OK)
 		code = pm2_list(c);
+	if (command->run == pm2_reload && code == CLI_OK)
+		pm2_advise_cluster_mode(c, since_ms);
 	return code;
 }
 

@@ -24,7 +24,7 @@ load_if_owned(const char *text, const json_t *memo, bool is_background)
 	struct conf *conf = memo ? conffile_load_source(source, NULL) : NULL;
 	const struct conf_app *app = conf && conf->apps_len > 0 ? conf->apps[0] : NULL;
 	const char *inherited = NULL;
-	json_int_t home = -1;
+	json_int_t home = -1, wanted = roster_hash_home(getenv("PM2_HOME"));
 
 	for (size_t i = 0; app && i < app->env_len; i++)
 		if (strcmp(app->env[i].name, "PM2_HOME") == 0)
@@ -33,9 +33,8 @@ load_if_owned(const char *text, const json_t *memo, bool is_background)
 		home = number_of(memo, "home");
 	else if (app && app->compat == COMPAT_PM2 && is_background) /* started by brood 0.4.0 */
 		home = roster_hash_home(inherited);
-	/* An app with a HOME of its own may call pm2, and has another idea of the default PM2_HOME. */
-	if (home == roster_hash_home(getenv("PM2_HOME")) ||
-	    (home >= 0 && inherited && roster_hash_home(inherited) == roster_hash_home(getenv("PM2_HOME"))))
+	/* If an app with its own HOME calls pm2, its PM2_HOME no longer looks like the default. */
+	if (home == wanted || (home >= 0 && inherited && roster_hash_home(inherited) == wanted))
 		return conf;
 	conf_unref(conf);
 	return NULL;
@@ -132,12 +131,12 @@ add_instance(struct pm2_call *c, const struct instance *in, const json_t *source
 
 		for (int k = 0; a && k < workers; k++)
 			r |= json_array_append_new(c->workers,
-			    json_pack("{ss ss si si sb ss* sb sb sb sO* so}", "name", a->name, "instance",
-			        in->name, "slot", k, "workers", workers, "background",
+			    json_pack("{ss ss si si sb ss* sb sb sb sO* so}", "name", a->name,
+			        "instance", in->name, "slot", k, "workers", workers, "background",
 			        is_background, "user", a->user, "scheduled",
-			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL, "binds",
-			        a->take == TAKE_FDS && a->handover == HANDOVER_AFTER && a->listen_len == 0, "flags",
-			        json_object_get(memo, "flags"), "shown",
+			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL,
+			        "binds", a->take == TAKE_FDS && a->handover == HANDOVER_AFTER,
+			        "flags", json_object_get(memo, "flags"), "shown",
 			        describe_slot(in, a, memo, app,
 			            json_array_get(json_object_get(app, "slots"), (size_t)k))));
 	}
