@@ -28,6 +28,16 @@ static const struct {
     {"", "checkout failed: RangeError: Invalid time value", "    at pay (/app/shop.js:9:1)\n"},
     {"", "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory",
         "----- Native stack trace -----\n\n 9: 0x10fb205  [node]\n10: 0x128ed12  [node]\n"},
+    {"TypeError: fetch failed\n    at async f (/app/a.js:2:9) {\n",
+        "  [cause]: Error: connect ECONNREFUSED 127.0.0.1:9",
+        "      at afterConnect (node:net:1611:16) {\n    errno: -111\n  }\n}\n"},
+    {"TypeError: fetch failed\n    at async f (/app/a.js:2:9) {\n",
+        "  cause: Error: getaddrinfo ENOTFOUND db", "      at lookup (node:dns:107:26)\n}\n"},
+    /* Sinatra and Rails */
+    {"", "2026-12-31 07:12:59 - NoMethodError - undefined method for nil:", "\tapp.rb:6:in `f'\n"},
+    {"", "2026-12-31 07:12:59 - Sequel::PoolTimeout - timeout: 5.0:", "\tapp.rb:6:in `f'\n"},
+    {"F, [2026-12-31T07:12:59.1 #7] FATAL -- : [4f2a]   \n",
+        "[4f2a] ActiveRecord::ConnectionNotEstablished (too many clients):", ""},
     /* Django */
     {"Internal Server Error: /cart\nTraceback (most recent call last):\n"
      "  File \"base.py\", line 20, in complain\n    raise ImproperlyConfigured(\n",
@@ -103,18 +113,20 @@ START_TEST(the_last_report_wins_and_stays_on_a_small_screen)
 
 	for (uint64_t seed = 0; seed_next(&seed, 200);) {
 		struct str text = {0}, screen = {0}, error;
-		size_t last = 0;
+		const char *wanted = "";
 
 		for (unsigned n = 1 + seed_draw(3); n > 0; n--) {
-			last = seed_draw(LEN(reports));
+			size_t last = seed_draw(LEN(reports));
+
+			wanted = reports[last].error;
 			add_report(&text, last);
 			for (unsigned k = seed_draw(12); k > 0; k--)
 				str_add(&text, noise[seed_draw(LEN(noise))]);
 		}
 		error = seed_draw(2) ? error_of(text.data, ACCESS_LOG, NULL)
 		                     : error_of(WARNING, text.data, NULL);
-		ck_assert_msg(strcmp(str_text(&error), reports[last].error) == 0, SEED_FMT "%s",
-		    seed_now, str_text(&error));
+		ck_assert_msg(strcmp(str_text(&error), wanted + strspn(wanted, " ")) == 0,
+		    SEED_FMT "%s", seed_now, str_text(&error));
 		lastwords_add_both(&screen, WARNING, text.data, "| ", 0, 1 + seed_draw(20));
 		ck_assert_msg(
 		    strstr(screen.data, error.data), SEED_FMT "%s", seed_now, screen.data);
@@ -159,6 +171,97 @@ START_TEST(json_is_reduced_to_one_safe_line)
 }
 END_TEST
 
+START_TEST(json_keeps_its_error)
+{
+	struct str text = {0}, error;
+
+	expect_error("{\"event\":\"failed\",\"level\":\"error\",\"span\":18446744073709551615,"
+	             "\"exception\":\"Traceback (most recent call last):\\n  File \\\"a.py\\\"\\n"
+	             "KeyError: 'cart'\\n\"}",
+	    "", NULL, "failed: KeyError: 'cart'");
+	expect_error(
+	    "{\"levelname\": \"ERROR\", \"message\": \"a\\nb\", \"exc_info\": \"OSError: c\"}\nbye",
+	    "", NULL, "a: OSError: c");
+	expect_error(
+	    "{\"level\":\"error\",\"message\":\"late\",\"stack\":\"RangeError: late\\n    at f\"}",
+	    "", NULL, "RangeError: late");
+	str_addf(&text, "{\"level\":50,\"msg\":\"%0999d\",\"err\":{\"message\":\"closed\"}}", 1);
+	error = error_of(text.data, "", NULL);
+	ck_assert_ptr_nonnull(strstr(error.data, "0...: closed"));
+	str_free(&text);
+	str_free(&error);
+}
+END_TEST
+
+/* Returns the result for lines of standard error. */
+static json_t *
+search_text(const char *text)
+{
+	struct log_search search = {0};
+	struct str line = {0};
+
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		str_reset(&line);
+		str_add_n(&line, l.text, l.len);
+		lasterror_search_add(&search, "", 0, true, str_text(&line));
+	}
+	str_free(&line);
+	return lasterror_search_finish(&search);
+}
+
+START_TEST(a_successful_request_is_no_clue)
+{
+	static const struct {
+		const char *line;
+		size_t shown;
+	} rows[] = {
+	    {"127.0.0.1 - - [01/Jan/2026:10:00:00 +0000] \"GET / HTTP/1.1\" 200 5 0.0012", 0},
+	    {"127.0.0.1 - - [01/Jan/2026 10:00:00] \"POST /a?q=error HTTP/1.0\" 302 -", 0},
+	    {"GET /cart 304 1.2 ms - -", 0},
+	    {"[pid: 7] GET /a => generated 2 bytes in 0 msecs (HTTP/1.1 200) 1 headers", 0},
+	    {"127.0.0.1 -  01/Jan/2026:10:00:00 +0000 \"GET /index.php\" 200", 0},
+	    {"F, [2026-12-31T07:12:59.1 #7] FATAL -- : [4f2a] [shop]  ", 0},
+	    {"127.0.0.1 - - [01/Jan/2026:10:00:00 +0000] \"GET / HTTP/1.1\" 503 200", 1},
+	    {"WARN GET /login 302 from the payment provider", 1},
+	    {"GET /cart 3000 ms", 1},
+	    {"cannot write /var/db 200 times", 1},
+	    {"W, [2026-12-31T07:12:59.1 #7]  WARN -- : [4f2a] slow [db]", 1},
+	};
+
+	for (size_t i = 0; i < LEN(rows); i++) {
+		json_t *found = search_text(rows[i].line);
+
+		ck_assert_msg(!json_object_get(found, "last_error") &&
+		                  json_array_size(json_object_get(found, "log")) == rows[i].shown,
+		    "%s", rows[i].line);
+		json_decref(found);
+	}
+}
+END_TEST
+
+START_TEST(request_ids_do_not_count_and_warnings_do_not_evict_an_error)
+{
+	for (uint64_t seed = 0; seed_next(&seed, 10);) {
+		unsigned count = 1 + seed_draw(50);
+		struct str text = {0};
+		json_t *found, *error;
+
+		for (unsigned i = 0; i < count; i++)
+			str_addf(&text, "ERROR [%x-%x-4%x] no stock\n", seed_draw(1u << 30),
+			    seed_draw(1u << 16), seed_draw(1u << 12));
+		for (unsigned i = seed_draw(4000); i > 0; i--)
+			str_addf(&text, "WARN %c%c %0200d\n", 'a' + seed_draw(26),
+			    'a' + seed_draw(26), 0);
+		found = search_text(text.data);
+		error = json_object_get(found, "last_error");
+		ck_assert_msg(json_integer_value(json_object_get(error, "count")) == count,
+		    SEED_FMT, seed_now);
+		json_decref(found);
+		str_free(&text);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -172,6 +275,9 @@ main(void)
 	tcase_add_test(tc, the_last_report_wins_and_stays_on_a_small_screen);
 	tcase_add_test(tc, an_exit_is_explained_only_by_what_can_explain_it);
 	tcase_add_test(tc, json_is_reduced_to_one_safe_line);
+	tcase_add_test(tc, json_keeps_its_error);
+	tcase_add_test(tc, a_successful_request_is_no_clue);
+	tcase_add_test(tc, request_ids_do_not_count_and_warnings_do_not_evict_an_error);
 	suite_add_tcase(s, tc);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

@@ -93,7 +93,7 @@ static const char *
 find_exception_class(const char *line)
 {
 	static const char *const suffixes[] = {"Error", "Exception"};
-	static const char *const separators[] = {": ", " [", " (", NULL};
+	static const char *const separators[] = {": ", " [", " (", " - ", NULL};
 
 	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
 		for (const char *at = line; (at = strstr(at, suffixes[i])); at++) {
@@ -111,6 +111,32 @@ find_exception_class(const char *line)
 	return NULL;
 }
 
+/* Sinatra logs "TIME - Sequel::PoolTimeout - text:", and Rails "[ID] Net::ReadTimeout (text):". */
+static bool
+has_ruby_class(const char *line)
+{
+	const char *name = strstr(line, "::"), *rest;
+
+	if (!name)
+		return false;
+	rest = name + strspn(name, NAME_CHARS ":");
+	while (name > line && strchr(NAME_CHARS, name[-1]))
+		name--;
+	return *name >= 'A' && *name <= 'Z' &&
+	       (name == line || (name > line + 1 && strchr("-]", name[-2]))) &&
+	       (word_begins(rest, " - ") || word_begins(rest, " ("));
+}
+
+/* Node.js prints an error's cause among its properties. Before version 20, fetch() has no brackets. */
+static bool
+is_node_cause(const char *line)
+{
+	const char *text = line + strspn(line, " ");
+
+	return text > line && (word_begins(text, "[cause]: ") || word_begins(text, "cause: ")) &&
+	       find_exception_class(text);
+}
+
 /* Returns true for a runtime's or server's own report of an exception, whose class may have any name. */
 static bool
 reports_exception(const char *line)
@@ -118,7 +144,7 @@ reports_exception(const char *line)
 	static const char *const prefixes[] = {"Exception in thread ", "Unhandled exception",
 	    "panic: ", "fatal error: ", "FATAL ERROR: ", "! Unable to load application: ", NULL};
 
-	return begins_with_any(line, prefixes) || has_ruby_location(line) ||
+	return begins_with_any(line, prefixes) || has_ruby_location(line) || has_ruby_class(line) ||
 	       strstr(line, "http: panic serving ") || strstr(line, " Rack app (");
 }
 
@@ -136,7 +162,7 @@ classify_line(enum backtrace_line last, const char *line)
 	if (begins_with_any(line, python) || (last == BACKTRACE_PYTHON && is_indented))
 		return BACKTRACE_PYTHON;
 	if ((last == BACKTRACE_PYTHON && is_named_message(line)) ||
-	    word_begins(line, "Caused by: "))
+	    word_begins(line, "Caused by: ") || is_node_cause(line))
 		return BACKTRACE_CAUSE;
 	if (is_frame_line(line))
 		return BACKTRACE_FRAME;

@@ -46,7 +46,8 @@ static int
 level_of_word(const char *word, size_t len)
 {
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (strlen(words[i].word) == len && strncasecmp(words[i].word, word, len) == 0)
+		if (words[i].word[0] == (word[0] | 0x20) && strlen(words[i].word) == len &&
+		    strncasecmp(words[i].word, word, len) == 0)
 			return (int)words[i].level;
 	return -1;
 }
@@ -71,7 +72,7 @@ is_in_place(const char *word, size_t len, char before, char after, bool is_first
 static int
 level_of_json(const char *text, size_t len)
 {
-	static const char *const names[] = {"\"level\":", "\"severity\":"};
+	static const char *const names[] = {"\"level\":", "\"severity\":", "\"levelname\":"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		const char *at = memmem(text, len, names[i], strlen(names[i]));
@@ -90,7 +91,7 @@ level_of_json(const char *text, size_t len)
 			                      : LOG_LEVEL_DEBUG;
 		while (at + n < end && is_letter(at[n]))
 			n++;
-		return level_of_word(at, n);
+		return n > 0 ? level_of_word(at, n) : -1;
 	}
 	return -1;
 }

@@ -13,7 +13,7 @@
  *   <3>text                               as sd-daemon(3) has it
  *   2026-11-21 02:29:00 ERROR text        a word in capitals, at the beginning of the line
  *   [error] text    error: text           in small letters only so
- *   level=error     "level":"error"       logfmt and JSON, "severity" as well
+ *   level=error     "level":"error"       logfmt and JSON, also "severity" and "levelname"
  *   "level":50                            the numbers of pino and bunyan
  * "fatal", "critical" and the like count as errors, "notice" as info, "trace" as debug. */
 int linelevel_find(const char *text, size_t len);
