@@ -438,6 +438,31 @@ START_TEST(a_period_ends_after_its_beginning)
 }
 END_TEST
 
+START_TEST(a_limit_counts_back_through_rotated_files_until_a_compressed_one)
+{
+	static const struct {
+		size_t bytes;
+		int least, most; /* the first line */
+	} rows[] = {{1000, 280, 285}, {7000, 150, 180}, {1000000, 100, 100}};
+
+	write_lines("log.2", "web", 0, 100);
+	run("gzip log.2");
+	write_lines("log.1", "web", 100, 200);
+	write_lines("log", "web", 200, 300);
+	for (size_t i = 0; i < 2 * sizeof(rows) / sizeof(*rows); i++) {
+		int first;
+
+		logfile_close(file);
+		ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+		logfile_limit(file, rows[i / 2].bytes);
+		(void)logfile_rewind(file, 1000, i % 2 ? "2000" : "", "");
+		first = next_number();
+		ck_assert_msg(first >= rows[i / 2].least && first <= rows[i / 2].most, "%d", first);
+		assert_lines(first + 1, 300);
+	}
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -445,6 +470,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, files_that_were_put_aside_belong_to_the_log);
 	tcase_add_test(tc, a_file_that_moves_is_not_read_twice);
 	tcase_add_test(tc, times_bound_what_is_read);
+	tcase_add_test(tc, a_limit_counts_back_through_rotated_files_until_a_compressed_one);
 	tcase_add_test(tc, only_logs_can_be_opened);
 	tcase_add_test(tc, lines_are_those_that_the_master_writes);
 	tcase_add_test(tc, level_and_pattern_choose_lines);

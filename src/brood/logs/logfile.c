@@ -42,6 +42,7 @@ struct part {
 	dev_t dev;
 	ino_t ino;
 	char written[LOGLINE_TIME_LEN + 1]; /* no line in it is newer */
+	off_t begin; /* lines that begin earlier do not count */
 	off_t end; /* lines that begin here or later do not count */
 };
 
@@ -63,6 +64,7 @@ struct logfile {
 	size_t parts_len;
 	unsigned older; /* number of the file that comes next: PATH.1, ... */
 	size_t at; /* the part that is being read */
+	off_t limit; /* of logfile_limit(); 0: none */
 	size_t skip; /* wanted lines before the first one */
 	struct reader reader;
 };
@@ -315,7 +317,7 @@ static off_t
 find_time(struct logfile *f, const struct part *p, const char *least)
 {
 	char time[LOGLINE_TIME_LEN + 1];
-	off_t low = 0, high = p->end;
+	off_t low = p->begin, high = p->end;
 
 	while (high - low > WINDOW_FIRST) {
 		off_t middle = low + (high - low) / 2;
@@ -373,14 +375,20 @@ bound_part(struct logfile *f, struct part *p, const char *since, const char *unt
 		(void)snprintf(behind, sizeof(behind), "%s~", until);
 		p->end = find_time(f, p, behind);
 	}
-	return *since ? find_time(f, p, since) : 0;
+	return *since ? find_time(f, p, since) : p->begin;
+}
+
+void
+logfile_limit(struct logfile *f, size_t bytes)
+{
+	f->limit = (off_t)bytes;
 }
 
 size_t
 logfile_rewind(struct logfile *f, size_t most, const char *since, const char *until)
 {
 	size_t found = 0;
-	off_t from = f->parts[0].end, first = 0;
+	off_t from = f->parts[0].end, first = 0, left = f->limit;
 
 	f->at = 0;
 	for (size_t i = 0; found < most && first == 0 && (i < f->parts_len || add_older(f)); i++) {
@@ -388,6 +396,12 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 
 		if (*since && strcmp(p->written, since) < 0)
 			break;
+		if (f->limit > 0) {
+			if (p->is_compressed)
+				break;
+			p->begin = p->end > left ? p->end - left : 0;
+			left -= p->end - p->begin;
+		}
 		first = bound_part(f, p, since, until);
 		if (most == SIZE_MAX)
 			from = first;

@@ -19,6 +19,9 @@ typedef bool (*logfile_want_fn)(void *arg, char *line, size_t len);
 int logfile_open(const char *path, logfile_want_fn wants, void *arg, struct logfile **ret);
 void logfile_close(struct logfile *f); /* NULL is fine */
 
+/* Confines the next logfile_rewind() to the log's last bytes, and to files that are not compressed.
+ * 0 means no limit. */
+void logfile_limit(struct logfile *f, size_t bytes);
 /* Goes to the last `most` wanted lines; SIZE_MAX: to all of them. since, until: times as in logline.h that
  * bound the search, or "". Lines outside may still be offered to the function above. Returns how many
  * wanted lines there are from there on, or SIZE_MAX if `most` is that: then nothing is counted. */

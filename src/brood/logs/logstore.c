@@ -184,6 +184,7 @@ logstore_rewind(struct logstore *s, size_t most)
 	size_t n = 0;
 
 	for (struct file *f = s->files; f; f = f->next) {
+		logfile_limit(f->log, s->filter->tail_bytes);
 		n += logfile_rewind(f->log, most, s->filter->since, s->filter->until);
 		f->has_line = logfile_next(f->log);
 	}
