@@ -226,6 +226,40 @@ probe = exec:true"
 	stop_master
 }
 
+@test "a health check is evidence only once it has passed, and until it fails or is skipped" {
+	need python3
+	cat > check << 'END'
+touch started
+until [ -e result ]; do sleep 0.1; done
+exit "$(cat result)"
+END
+	BROOD_STEER_SWAP=no start_app "command = sleep 1000
+listen = none
+probe = exec:sh check
+probe_interval = 1s
+probe_timeout = 1h
+probe_failures = 1000
+[app:skipped]
+command = python3 -c 'import socket, time; s = socket.socket(fileno=3); s.setblocking(True); [s.accept() for _ in iter(int, 1)]'
+workers = 2
+listen = 127.0.0.1:$PORT
+take = fds
+ready = delay:100ms
+probe = http:/
+probe_interval = 1s"
+	retry_until 30 test -e started
+	shop_has '.monitored | not'
+	echo 0 > next && mv next result
+	retry_until 30 shop_has .monitored
+	echo 1 > next && mv next result
+	retry_until 30 logged 'health check sh failed'
+	shop_has '.monitored | not'
+	retry_until 30 logged 'skipped\.0 .*health check (skipped|/ failed)'
+	ctl status --json skipped | json_holds '.apps[0].monitored | not'
+	run ! why_has 'no problems'
+	stop_master
+}
+
 @test "why shows the log, the clients and the database of a worker's child" {
 	cat > shop.py << 'END'
 import os, socket, sys

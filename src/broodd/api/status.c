@@ -628,6 +628,32 @@ put_log_error(json_t *app, const struct ctl_context *ctx, const struct app *a)
 	json_put(app, "log_error", o);
 }
 
+/* A skipped check is not scheduled again, and one that is under way may be the first, or may be hanging. */
+static bool
+passed_last_check(const struct worker *w)
+{
+	return w->serving.check_since_us != 0 && !w->serving.is_checking &&
+	       w->serving.probe_failures == 0 && timer_is_armed(&w->probe);
+}
+
+/* Returns true if workers are serving, and each one passed its last health check. */
+static bool
+passes_checks(const struct app *a)
+{
+	unsigned passed = 0;
+
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (!w || !worker_serves(w))
+			continue;
+		if (!passed_last_check(w))
+			return false;
+		passed++;
+	}
+	return passed > 0;
+}
+
 /* Adds all that is told of an app but its slots and spares. */
 static void
 put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
@@ -659,7 +685,7 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	put_log_error(o, ctx, a);
 	if (ctx->is_brief)
 		return;
-	if (a->generation && (a->generation->conf->probe_path || a->generation->conf->probe_argv))
+	if (passes_checks(a))
 		json_put(o, "monitored", json_true());
 	if (is_transient(a))
 		json_put(o, "transient", json_true());
