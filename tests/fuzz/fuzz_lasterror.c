@@ -1,16 +1,50 @@
 /*
- * fuzz_lasterror: whatever a program prints, its error is one short line that is safe to show.
+ * fuzz_lasterror: whatever a program prints or writes to its own log, its error is one short line that is safe
+ * to show.
  */
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 #include "lib/log/linelevel.h"
 #include "lib/log/log.h"
 #include "lib/client/lasterror.h"
+#include "lib/client/member.h"
+#include "brood/logs/ownlog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void
+assert_safe(const char *line)
+{
+	if (strlen(line) > LASTERROR_BYTES_MAX || !utf8_is_valid(line, strlen(line)))
+		abort();
+	for (; *line; line++)
+		if ((uint8_t)*line < ' ' && *line != '\t')
+			abort();
+}
+
+static void
+search_as_file(const uint8_t *data, size_t size)
+{
+	int fd = memfd_create("log", MFD_CLOEXEC);
+	char path[32];
+	json_t *found;
+
+	if (fd < 0 || write(fd, data, size) != (ssize_t)size)
+		abort();
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	found = ownlog_search_file(path, 1);
+	assert_safe(text_of(json_object_get(found, "last_error"), "line"));
+	assert_safe(text_of(json_array_get(json_object_get(found, "log"), 0), "line"));
+	json_decref(found);
+	(void)close(fd);
+}
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -25,12 +59,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (linelevel_next(&run, l.text, l.len) >= LOG_LEVEL_MAX)
 			abort();
 	(void)lasterror_of_exit(&error, record);
-	if (error.len > LASTERROR_BYTES_MAX || !utf8_is_valid(str_text(&error), error.len))
-		abort();
-	for (size_t i = 0; i < error.len; i++)
-		if ((uint8_t)error.data[i] < ' ' && error.data[i] != '\t')
-			abort();
+	assert_safe(str_text(&error));
 	str_free(&error);
 	json_decref(record);
+	search_as_file(data, size);
 	return 0;
 }

@@ -48,7 +48,7 @@ tests_fuzz_fuzz_history_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_lasterror
 tests_fuzz_fuzz_lasterror_SOURCES = tests/fuzz/fuzz_lasterror.c $(fuzz_driver)
-tests_fuzz_fuzz_lasterror_LDADD = $(CLIENT_LIBS)
+tests_fuzz_fuzz_lasterror_LDADD = $(CLI_LIBS)
 tests_fuzz_fuzz_lasterror_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_when

@@ -453,10 +453,10 @@ upgrades_during_boot() {
 	mv data away
 	brood kill web.0
 	retry_until 20 has_failed 2
-	for verb in status why; do
-		run brood $verb web
-		[[ $output == *"next start in "*"No such file or directory"* ]]
-	done
+	run brood status web
+	[[ $output == *"next start in "*"No such file or directory"* ]]
+	run brood why web
+	[[ $output == *"No such file or directory"* ]]
 	mv away data
 	brood apply
 	serves web

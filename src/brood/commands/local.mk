@@ -32,4 +32,6 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/topverb.c \
 	src/brood/commands/why.c \
 	src/brood/commands/whydetails.c \
-	src/brood/commands/whydetails.h
+	src/brood/commands/whydetails.h \
+	src/brood/commands/whylog.c \
+	src/brood/commands/whylog.h

@@ -22,6 +22,7 @@
 #include "lib/util/words.h"
 
 #define SLOTS_SHOWN 4 /* without --verbose */
+#define ELSEWHERE   "If requests are failing, check your proxy's error log and the app's own logs."
 
 static const char *
 state_of(const json_t *slot)
@@ -61,7 +62,7 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 	const json_t *worker = json_object_get(slot, "worker");
 	json_int_t restarts = number_of(slot, "restarts"), stalls = number_of(slot, "stalls");
 	bool stalled = strcmp(state_of(slot), "stalled") == 0;
-	const char *reason = text_of(stalled ? worker : slot, "reason");
+	const char *reason = stalled ? text_of(worker, "reason") : findings_slot_reason(slot);
 	struct str line = {0}, text = {0};
 	char buf[32];
 
@@ -487,6 +488,19 @@ print_diagnosis(const struct cli *cli, struct str *text)
 	return rows;
 }
 
+/* Returns true if the app is running, and nothing that `why` can see points to a cause. */
+static bool
+lacks_clues(const json_t *app, const json_t *why)
+{
+	const json_t *details = json_object_get(why, "details");
+
+	return strcmp(text_of(app, "state"), "ready") == 0 &&
+	       json_array_size(json_object_get(app, "findings")) == 0 && !find_main_exit(why) &&
+	       !json_object_get(details, "last_error") && !json_object_get(details, "files") &&
+	       !json_object_get(details, "clients") &&
+	       number_of(json_object_get(details, "unix_clients"), "queued") == 0;
+}
+
 /* app: its status, or NULL. */
 static void
 print_why(const struct cli *cli, struct target *t, const json_t *app, const json_t *why)
@@ -511,6 +525,8 @@ print_why(const struct cli *cli, struct target *t, const json_t *app, const json
 	} else {
 		print_why_briefly(cli, refusals, why, rows);
 	}
+	if (lacks_clues(app, why))
+		(void)term_printf(&cli->term, "", ELSEWHERE);
 	json_decref(refusals);
 }
 
@@ -550,10 +566,10 @@ add_to_group(json_t *groups, const json_t *app, bool has_details)
 	    groups, label, json_pack("s++", names, *names ? ", " : "", text_of(app, "name")));
 }
 
-/* Sums up the apps of one master. Returns an exit code. */
+/* Sums up the apps of one master, and sets *has_output if it prints anything. Returns an exit code. */
 static int
-sum_up_master(
-    const struct cli *cli, struct instance *in, const struct port_sockets *sockets, json_t *groups)
+sum_up_master(const struct cli *cli, struct instance *in, const struct port_sockets *sockets,
+    json_t *groups, bool *has_output)
 {
 	struct failure f = {0};
 	const json_t *app;
@@ -563,13 +579,16 @@ sum_up_master(
 	json_array_foreach(json_object_get(in->status, "apps"), i, app)
 	{
 		const char *name = text_of(app, "name");
+		bool has_details;
 
 		why = client_call(in->client, "why", json_pack("{s:s}", "app", name),
 		    cli_deadline_us(cli, EXPLAIN_QUERY_MS), &f);
 		if (!why)
 			return cli_fail_done(cli, &f);
 		whydetails_collect(why, in, app, sockets, cli_deadline_us(cli, EXPLAIN_QUERY_MS));
-		add_to_group(groups, app, sum_up(cli, app, why));
+		has_details = sum_up(cli, app, why);
+		add_to_group(groups, app, has_details);
+		*has_output = *has_output || has_details;
 		json_decref(why);
 	}
 	return CLI_OK;
@@ -582,6 +601,7 @@ sum_up_masters(const struct cli *cli, const struct instance_list *l)
 	json_t *groups = json_object(), *names;
 	struct port_sockets sockets;
 	int result = CLI_OK, code;
+	bool has_output = false;
 	const char *label;
 
 	findings_add(l->items, l->len);
@@ -589,13 +609,15 @@ sum_up_masters(const struct cli *cli, const struct instance_list *l)
 	for (size_t i = 0; i < l->len; i++) {
 		if (l->items[i].state != INSTANCE_RUNNING)
 			continue;
-		code = sum_up_master(cli, &l->items[i], &sockets, groups);
+		code = sum_up_master(cli, &l->items[i], &sockets, groups, &has_output);
 		result = result ? result : code;
 	}
 	json_object_foreach(groups, label, names)
 	{
 		(void)term_printf(&cli->term, "  ", "%s: %s", label, json_string_value(names));
 	}
+	if (!has_output && json_object_size(groups) > 0)
+		(void)term_printf(&cli->term, "", ELSEWHERE);
 	puts("`brood why APP` has the details");
 	json_decref(groups);
 	portstats_done(&sockets);

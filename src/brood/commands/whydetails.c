@@ -5,14 +5,16 @@
 
 #include <string.h>
 
+#include "brood/commands/whylog.h"
+#include "brood/logs/ownlog.h"
 #include "lib/client/connections.h"
 #include "lib/client/findings.h"
 #include "lib/client/instance.h"
-#include "lib/client/lasterror.h"
 #include "lib/client/member.h"
 #include "lib/client/term.h"
 #include "lib/client/usage.h"
 #include "lib/client/when.h"
+#include "lib/util/str.h"
 
 #define PEERS_SHOWN      4
 #define SILENCE_GAP_MS   5000 /* between the busiest and the quietest connection, to show both */
@@ -20,13 +22,17 @@
 #define INDENT           "    "
 
 static bool
-on_kill_event(void *details, const char *method, const json_t *event)
+on_event(void *details, const char *method, const json_t *event)
 {
-	json_int_t count = number_of(json_object_get(details, "oom_kill"), "count");
+	bool is_save = strcmp(text_of(event, "event"), "file_saved") == 0;
+	const char *key = is_save ? "watch" : "oom_kill";
 
-	if (strcmp(method, "event") == 0 && strcmp(text_of(event, "event"), "process_killed") == 0)
-		(void)json_object_set_new(details, "oom_kill",
-		    json_pack("{s:s, s:I}", "time", text_of(event, "time"), "count", count + 1));
+	if (strcmp(method, "event") == 0 &&
+	    (is_save || strcmp(text_of(event, "event"), "process_killed") == 0))
+		(void)json_object_set_new(details, key,
+		    json_pack("{s:s, s:I, s:s*}", "time", text_of(event, "time"), "count",
+		        number_of(json_object_get(details, key), "count") + 1, "text",
+		        is_save ? text_of(event, "text") : NULL));
 	return true;
 }
 
@@ -54,16 +60,17 @@ void
 whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
     const struct port_sockets *sockets, uint64_t deadline_us)
 {
-	json_t *details = lasterror_read_log(in->client, text_of(why, "app"), deadline_us);
+	json_t *details = whylog_search(in, text_of(why, "app"), deadline_us);
 
-	client_replay(
-	    in->client, "events", text_of(why, "app"), deadline_us, on_kill_event, details);
+	client_replay(in->client, "events", text_of(why, "app"), deadline_us, on_event, details);
 	/* Setting a member to NULL does nothing. */
 	(void)json_object_set_new(details, "max_cpu", find_throttled(app));
 	if (usage_is_visible(in)) {
 		(void)json_object_set_new(
 		    details, "clients", connections_count_clients(app, sockets));
 		(void)json_object_set_new(details, "peers", connections_list_peers(app, sockets));
+		(void)json_object_set_new(details, "unix_clients", connections_count_unix(app));
+		(void)json_object_set_new(details, "files", ownlog_search(app));
 	}
 	(void)json_object_set_new(why, "details", details);
 }
@@ -85,19 +92,43 @@ is_last_word(const json_t *why, const json_t *entry)
 	return false;
 }
 
+/* path: of the app's own log, or "". */
 static size_t
-print_log_entry(const struct term *t, const json_t *why, const char *what, const json_t *entry)
+print_log_entry(const struct term *t, const json_t *why, const char *what, const char *path,
+    const json_t *entry)
 {
-	char ago[48], times[48] = "";
+	char ago[48] = "", times[48] = "";
 
 	if (!entry || is_last_word(why, entry))
 		return 0;
-	when_format_ago(text_of(entry, "time"), ago, sizeof(ago));
+	if (*text_of(entry, "time"))
+		when_format_ago(text_of(entry, "time"), ago, sizeof(ago));
 	if (number_of(entry, "count") > 1)
 		(void)snprintf(
 		    times, sizeof(times), " (%lld similar)", (long long)number_of(entry, "count"));
-	return term_printf(t, INDENT, "%s: %s %s%s: %s", text_of(why, "app"), what, ago, times,
-	    text_of(entry, "line"));
+	return term_printf(t, INDENT, "%s: %s%s%s%s%s%s: %s", text_of(why, "app"), what,
+	    *ago ? " " : "", ago, *path ? " in " : "", path, times, text_of(entry, "line"));
+}
+
+/* Prints two lines of a single file, or one line of each. */
+static size_t
+print_files(const struct term *t, const json_t *why, json_t *files)
+{
+	const json_t *file;
+	const char *path;
+	size_t rows = 0;
+
+	json_object_foreach(files, path, file)
+	{
+		const json_t *error = json_object_get(file, "last_error");
+		const json_t *log = json_object_get(file, "log");
+
+		rows += print_log_entry(t, why, "last error", path, error);
+		if (!error || json_object_size(files) == 1)
+			rows += print_log_entry(
+			    t, why, "logged", path, json_array_get(log, json_array_size(log) - 1));
+	}
+	return rows;
 }
 
 static size_t
@@ -178,10 +209,20 @@ whydetails_print(const struct term *t, const json_t *why, const json_t *app)
 	const json_t *details = json_object_get(why, "details"), *entry;
 	const json_t *oom = json_object_get(details, "oom_kill");
 	const json_t *cpu = json_object_get(details, "max_cpu");
+	const json_t *local = json_object_get(details, "unix_clients");
+	const json_t *watch = json_object_get(details, "watch");
 	const char *name = text_of(why, "app");
 	size_t rows = print_clients(t, app, json_object_get(details, "clients")), i;
 	char ago[48], lost[32], uptime[32];
 
+	if (number_of(local, "queued") > 0)
+		rows += term_printf(t, INDENT,
+		    "%s: clients waiting to be accepted at its UNIX socket: %lld of %lld", name,
+		    (long long)number_of(local, "queued"),
+		    (long long)number_of(local, "connected"));
+	else if (local)
+		rows += term_printf(t, INDENT, "%s: clients connected to its UNIX socket: %lld",
+		    name, (long long)number_of(local, "connected"));
 	rows += print_peers(t, name, json_object_get(details, "peers"));
 	when_format_ago(text_of(oom, "time"), ago, sizeof(ago));
 	if (oom)
@@ -192,12 +233,16 @@ whydetails_print(const struct term *t, const json_t *why, const json_t *app)
 		rows += term_printf(t, INDENT, "%s: `max_cpu` has delayed a worker by %s in %s",
 		    name, age_text(number_of(cpu, "throttled_ms"), lost),
 		    age_text(number_of(cpu, "uptime_ms"), uptime));
+	when_format_ago(text_of(watch, "time"), ago, sizeof(ago));
+	if (watch)
+		rows += term_printf(t, INDENT, "%s: `watch` restarted it %s (%lld so far): %s",
+		    name, ago, (long long)number_of(watch, "count"), text_of(watch, "text"));
 	if (!findings_has(app, "http_errors"))
-		rows +=
-		    print_log_entry(t, why, "last error", json_object_get(details, "last_error"));
+		rows += print_log_entry(
+		    t, why, "last error", "", json_object_get(details, "last_error"));
 	json_array_foreach(json_object_get(details, "log"), i, entry)
 	{
-		rows += print_log_entry(t, why, "logged", entry);
+		rows += print_log_entry(t, why, "logged", "", entry);
 	}
-	return rows;
+	return rows + print_files(t, why, json_object_get(details, "files"));
 }

@@ -12,5 +12,7 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/logs/logstore.c \
 	src/brood/logs/logstore.h \
 	src/brood/logs/logsverb.c \
+	src/brood/logs/ownlog.c \
+	src/brood/logs/ownlog.h \
 	src/brood/logs/stream.c \
 	src/brood/logs/stream.h

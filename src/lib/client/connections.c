@@ -12,6 +12,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
+#include "lib/util/words.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/usage.h"
@@ -258,6 +259,40 @@ connections_count_clients(const json_t *app, const struct port_sockets *all)
 			count_client(clients, s);
 	}
 	if (number_of(clients, "queued_ms") >= WAIT_MIN_MS || number_of(clients, "unanswered") > 0)
+		return clients;
+	json_decref(clients);
+	return NULL;
+}
+
+/* A connection has its listener's path. It is "connecting" (state 2) until it is accepted. */
+json_t *
+connections_count_unix(const json_t *app)
+{
+	json_t *clients = json_object(), *l;
+	struct procfs table;
+	const char *line;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "listeners"), i, l)
+	{
+		if (!word_begins(text_of(l, "address"), "unix:"))
+			continue;
+		(void)procfs_open(&table, PROCFS_SELF, "net/unix");
+		while ((line = procfs_next_line(&table))) {
+			char state = 0;
+			int end = 0;
+
+			/* Num RefCount Protocol Flags Type St Inode Path; only listeners have a flag. */
+			if (sscanf(line, "%*s %*s %*s 00000000 %*s 0%c %*s %n", &state, &end) < 1 ||
+			    strcmp(line + end, text_of(l, "address") + strlen("unix:")) != 0)
+				continue;
+			increment(clients, "connected");
+			if (state == '2')
+				increment(clients, "queued");
+		}
+		procfs_close(&table);
+	}
+	if (json_object_size(clients) > 0)
 		return clients;
 	json_decref(clients);
 	return NULL;

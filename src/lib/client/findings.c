@@ -90,21 +90,25 @@ score_stall(const json_t *slot)
 	return *text_of(worker, "blocked_in") ? 2 : 1;
 }
 
+/* Masters before 0.5.0 lack "failure". */
+const char *
+findings_slot_reason(const json_t *slot)
+{
+	const char *reason = text_of(slot, "reason"), *colon = strstr(reason, ": ");
+
+	if (json_object_get(slot, "failure"))
+		return text_of(slot, "failure");
+	return colon && word_begins(reason, "next start in ") ? colon + strlen(": ") : reason;
+}
+
 /* Completes a finding with the reason of the slot that has failed. */
 static void
 add_failure(struct finding *f, const json_t *app)
 {
-	static const char delay[] = "next start in ";
-	const char *reason, *colon;
+	const char *reason;
 
 	f->slot = find_worst_slot(app, score_failure, NULL);
-	reason = text_of(f->slot, "reason");
-	/* Omit the delay, which is stale: it was computed when the back-off began. Masters before 0.5.0
-	 * lack "failure". */
-	if (json_object_get(f->slot, "failure"))
-		reason = text_of(f->slot, "failure");
-	else if (strncmp(reason, delay, strlen(delay)) == 0 && (colon = strstr(reason, ": ")))
-		reason = colon + strlen(": ");
+	reason = findings_slot_reason(f->slot);
 	if (*reason)
 		str_addf(&f->text, ": %s", reason);
 	else if (*text_of(app, "waits_for"))

@@ -28,6 +28,8 @@ json_t *findings_list(const json_t *app);
 void findings_add(const struct instance *items, size_t len);
 /* Returns true if findings_add() gave the app a finding of that kind. */
 bool findings_has(const json_t *app, const char *kind);
+/* Returns a slot's reason without the restart delay, which is stale: it was computed when the back-off began. */
+const char *findings_slot_reason(const json_t *slot);
 /* Removes the stale figures that a master before 0.5.0 has in a stalled worker's reason. findings_add() does this. */
 void findings_drop_stale_figures(const json_t *slots);
 

@@ -23,7 +23,6 @@
 
 /* The master is trusted more than a worker, but a wrong program behind the socket is not. */
 #define ANSWER_MAX (64u * 1024 * 1024)
-#define REPLAY_MAX 2000 /* log lines or events */
 #define HELLO_ID   1 /* hello is the first request of each connection */
 #define ASK_MS     5000 /* a small request waits only if the master reads nothing */
 
@@ -698,7 +697,7 @@ void
 client_replay(struct client *c, const char *method, const char *app, uint64_t deadline_us,
     client_notify_fn fn, void *arg)
 {
-	json_t *params = json_pack("{s:s, s:i}", "app", app, "lines", REPLAY_MAX);
+	json_t *params = json_pack("{s:s, s:i}", "app", app, "lines", CLIENT_REPLAY_MAX);
 
 	client_on_notification(c, fn, arg);
 	json_decref(client_call(c, method, params, deadline_us, NULL));

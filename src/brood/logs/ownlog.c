@@ -1,0 +1,175 @@
+/*
+ * ownlog: opens each file through /proc/PID/fd, so it reads what the app writes, even in another mount namespace.
+ *
+ * A timestamp rarely names its time zone. But the last one was written at about the file's mtime, which dates
+ * the others. If the two differ by something other than a time zone, that gives only a minimum age.
+ */
+#include "brood/logs/ownlog.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "brood/logs/logfile.h"
+#include "lib/client/lasterror.h"
+#include "lib/client/member.h"
+#include "lib/client/usage.h"
+#include "lib/linux/proc.h"
+#include "lib/proto/printable.h"
+#include "lib/util/clock.h"
+#include "lib/util/colour.h"
+#include "lib/util/procfs.h"
+#include "lib/util/words.h"
+
+#define FILES_MAX    6
+#define TAIL_BYTES   (2 * 1024 * 1024)
+#define TAIL_LINES   10000
+#define STAMP_BEGIN  "20" /* of a year */
+#define STAMP_OFFSET 12 /* the most that comes before it, such as "E, [" or "[ERROR] " */
+#define ZONE_STEP_S  900 /* every time zone is a multiple of it */
+#define SLACK_S      5
+
+struct tail {
+	const char *line;
+	size_t len;
+	int64_t stamp_s; /* of that line; 0: it has none */
+	int64_t newest_s;
+};
+
+/* Returns the timestamp at the start of a line or in its JSON, in seconds of an unknown time zone, or 0. */
+static int64_t
+find_stamp(const char *line, size_t len)
+{
+	static const char *const members[] = {"\"time\":", "timestamp\":", "\"asctime\":"};
+	const char *at = *line == '{' ? NULL : line, *rest;
+	struct tm tm = {0};
+
+	for (size_t i = 0; !at && i < sizeof(members) / sizeof(*members); i++)
+		if ((at = memmem(line, len, members[i], strlen(members[i]))))
+			at += strlen(members[i]);
+	if (at && at != line && strspn(at, "0123456789") == 13)
+		return strtoll(at, NULL, 10) / 1000; /* pino */
+	at = at ? memmem(at, strnlen(at, STAMP_OFFSET), STAMP_BEGIN, strlen(STAMP_BEGIN)) : NULL;
+	rest = at ? strptime(at, "%Y-%m-%d", &tm) : NULL;
+	return rest && *rest && strptime(rest + 1, "%H:%M:%S", &tm) ? (int64_t)timegm(&tm) : 0;
+}
+
+/* A line with a NUL is binary data, such as a database's write-ahead log. */
+static bool
+take_line(void *arg, char *line, size_t len)
+{
+	struct tail *t = arg;
+
+	t->line = line;
+	t->len = strlen(line) < len ? 0 : len - (len > 0 && line[len - 1] == '\r');
+	t->stamp_s = find_stamp(line, t->len);
+	if (t->stamp_s > t->newest_s)
+		t->newest_s = t->stamp_s;
+	return true;
+}
+
+json_t *
+ownlog_search_file(const char *path, size_t count)
+{
+	struct log_search search = {0};
+	struct tail t = {0};
+	struct str text = {0};
+	struct logfile *f;
+	struct stat st;
+	bool is_recent = true, has_stamp = false;
+	char time[25] = "";
+	int64_t offset_s;
+	json_t *found;
+
+	if (stat(path, &st) < 0 || logfile_open(path, take_line, &t, &f) < 0)
+		return NULL;
+	logfile_limit(f, TAIL_BYTES / count);
+	(void)logfile_rewind(f, TAIL_LINES / count, "", "");
+	offset_s = st.st_mtime - t.newest_s;
+	while (logfile_next(f)) {
+		int64_t ms = (t.stamp_s + offset_s) * 1000;
+
+		if (t.stamp_s != 0) {
+			is_recent = ms + LASTERROR_AGE_MS >= (int64_t)clock_wall_ms();
+			if (!is_recent && !has_stamp)
+				json_decref(
+				    lasterror_search_finish(&search)); /* those are older still */
+			if (is_recent && (llabs(offset_s) + SLACK_S) % ZONE_STEP_S <= 2 * SLACK_S)
+				clock_format_wall((uint64_t)ms, time);
+			has_stamp = true;
+		}
+		if (!is_recent)
+			continue;
+		str_reset(&text);
+		colour_add(&text, t.line, t.len, false);
+		lasterror_search_add(&search, time, 0, false, str_text(&text));
+	}
+	logfile_close(f);
+	str_free(&text);
+	found = lasterror_search_finish(&search);
+	if (json_object_get(found, "last_error") ||
+	    json_array_size(json_object_get(found, "log")) > 0)
+		return found;
+	json_decref(found);
+	return NULL;
+}
+
+/* Maps the path of each log that pid is writing to its link in /proc, whose mode tells how it was opened. */
+static void
+add_open_logs(json_t *logs, pid_t pid)
+{
+	char link[64], path[PATH_MAX];
+	struct procfs fds;
+	struct stat st;
+	ssize_t n;
+	int fd;
+
+	(void)procfs_open(&fds, pid, "fd");
+	while (json_object_size(logs) < FILES_MAX && (fd = procfs_next_entry(&fds)) >= 0) {
+		(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", (int)pid, fd);
+		n = readlink(link, path, sizeof(path) - 1);
+		path[n > 0 ? n : 0] = '\0';
+		if (word_ends(path, ".log") && lstat(link, &st) == 0 && (st.st_mode & S_IWUSR) &&
+		    stat(link, &st) == 0 && S_ISREG(st.st_mode) &&
+		    (int64_t)st.st_mtime * 1000 + LASTERROR_AGE_MS >= (int64_t)clock_wall_ms()) {
+			json_t *shown = json_shown(path);
+
+			(void)json_object_set_new(
+			    logs, json_string_value(shown), json_string(link));
+			json_decref(shown);
+		}
+	}
+	procfs_close(&fds);
+}
+
+json_t *
+ownlog_search(const json_t *app)
+{
+	json_t *logs = json_object(), *files = json_object(), *slot, *link;
+	const char *path;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		pid_t pids[USAGE_TREE_MAX] = {
+		    (pid_t)number_of(json_object_get(slot, "worker"), "pid")};
+		int n = pids[0] > 0 ? proc_descendants(pids[0], pids + 1, USAGE_TREE_MAX - 1) : -1;
+
+		for (int k = 0; k <= n; k++)
+			add_open_logs(logs, pids[k]);
+	}
+	json_object_foreach(logs, path, link)
+	{
+		(void)json_object_set_new(files, path,
+		    ownlog_search_file(json_string_value(link), json_object_size(logs)));
+	}
+	json_decref(logs);
+	if (json_object_size(files) > 0)
+		return files;
+	json_decref(files);
+	return NULL;
+}
