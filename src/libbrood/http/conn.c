@@ -96,6 +96,13 @@ wants_probe(const struct conn *c)
 	return c->has_ended && c->out == NULL && r->has_body && r->is_chunked && !r->is_probed;
 }
 
+/* The response to HEAD is complete, but its handler may never stop writing; see conn.h. */
+static bool
+is_discarding(const struct conn *c)
+{
+	return is_busy(c) && request_is_open_ended_head(c->request);
+}
+
 /* --- time ------------------------------------------------------------------------------------ */
 
 static struct tcp_info
@@ -140,6 +147,10 @@ state_timeout_ms(const struct conn *c)
 			return BLOCKED_MS;
 		if (wants_probe(c))
 			return PROBE_MS;
+		if (is_discarding(c))
+			return draining || c->is_parked || c->rest != NULL || c->end != END_NOT
+			           ? HEAD_GRACE_MS
+			           : o->idle_ms;
 		return is_silent(c) ? o->idle_ms : WHEEL_NEVER;
 	case CONN_BLOCKED:
 		return BLOCKED_MS;
@@ -172,12 +183,36 @@ set_state(struct conn *c, enum conn_state to)
 		set_due(c, state_timeout_ms(c));
 }
 
+/* Prepares a connection that outlives its first read. One that ends there is spared these system
+ * calls: closing sends what Nagle's algorithm would hold back. Returns 0 or a negative errno. */
+static int
+open_poll(struct conn *c)
+{
+	int on = 1, r;
+
+	if (c->has_poll)
+		return 0;
+	r = loop_poll_init(c->http->loop, &c->poll, c->fd);
+	if (r < 0)
+		return r;
+	c->poll.data = c;
+	c->has_poll = true;
+	c->pins++;
+	/* Other kinds of sockets refuse this. */
+	(void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+	return 0;
+}
+
 /* What is polled for follows from the state. */
 static void
 set_poll(struct conn *c)
 {
 	int mask = c->mask;
 
+	if (open_poll(c) < 0) {
+		conn_close(c);
+		return;
+	}
 	if (c->out != NULL)
 		mask = UV_WRITABLE | (wants_body(c) ? UV_READABLE : 0);
 	else if (is_receiving(c))
@@ -200,6 +235,21 @@ set_poll(struct conn *c)
 }
 
 /* --- the end --------------------------------------------------------------------------------- */
+
+/* Returns a connection that the caller must unpin(), or NULL if there is no memory. */
+static struct conn *
+conn_new(struct brood_http *http, int fd)
+{
+	struct conn *c = mem_calloc(1, sizeof *c);
+
+	if (c == NULL)
+		return NULL;
+	c->http = http;
+	c->fd = fd;
+	c->pins = 1;
+	server_add(http, c);
+	return c;
+}
 
 static void
 unpin(struct conn *c)
@@ -261,12 +311,13 @@ conn_close(struct conn *c)
 	if (c->next != NULL)
 		c->next->prev_next = c->prev_next;
 	drop_what_it_holds(c);
-	uv_close((uv_handle_t *)&c->poll, on_closed);
+	if (c->has_poll)
+		uv_close((uv_handle_t *)&c->poll, on_closed);
 	if (c->fd >= 0)
 		(void)close(c->fd);
 	c->fd = -1;
 	/* Who waits for room learns that there will be none; last, since it may free the request. */
-	server_forget(c->http);
+	server_forget(c->http, c->has_moved);
 	if (c->request != NULL)
 		waiter_tell(&c->request->room, c->request);
 	if (c->request != NULL)
@@ -275,11 +326,12 @@ conn_close(struct conn *c)
 		request_cancel_task(c->request);
 }
 
+/* shutdown(2) sends what out_flush_last() has held back. close(2) would discard it if the client had
+ * just sent more, and would do nothing while a forked child has the descriptor. */
 static void
-linger(struct conn *c)
+hang_up(struct conn *c)
 {
-	/* Not a listener but an accepted connection: nobody else holds it. */
-	if (shutdown(c->fd, SHUT_WR) < 0) {
+	if (shutdown(c->fd, SHUT_WR) < 0 || c->end == END_CLOSE) {
 		conn_close(c);
 		return;
 	}
@@ -328,14 +380,11 @@ settle(struct conn *c)
 	if (c->state >= CONN_LINGERING)
 		return;
 	if (c->end != END_NOT && to != CONN_BUSY && to != CONN_BLOCKED) {
-		if (c->end == END_CLOSE)
-			conn_close(c);
-		else
-			linger(c);
+		hang_up(c);
 		return;
 	}
 	if (to != c->state || c->has_answered || c->out != NULL ||
-	    (to == CONN_BUSY && wants_probe(c)))
+	    (to == CONN_BUSY && (wants_probe(c) || is_discarding(c))))
 		set_state(c, to);
 	c->has_answered = false;
 	if (c->rest != NULL && to != CONN_BUSY && to != CONN_BLOCKED)
@@ -349,6 +398,14 @@ bool
 conn_is_full(const struct conn *c)
 {
 	return c->out != NULL;
+}
+
+/* The last response of a connection shares a packet with the FIN. */
+static void
+flush_and_settle(struct conn *c)
+{
+	if ((c->end != END_NOT && !is_busy(c) ? out_flush_last(c) : out_flush(c)) == 0)
+		settle(c);
 }
 
 int
@@ -439,7 +496,7 @@ conn_answered(struct conn *c)
 {
 	struct brood_http *http = c->http;
 	bool is_open = c->state != CONN_CLOSING;
-	bool is_counted = is_open && !is_health_check(c);
+	bool is_counted = (is_open || c->has_moved) && !is_health_check(c);
 
 	http->loop->n_errors += is_counted && c->request->is_error;
 	waiter_end(&c->request->room);
@@ -451,8 +508,8 @@ conn_answered(struct conn *c)
 	c->is_parked = false;
 	if (is_counted && http->options.on_served != NULL)
 		http->options.on_served(1, http->options.data);
-	if (is_open && !c->is_consuming && out_flush(c) == 0)
-		settle(c);
+	if (is_open && !c->is_consuming)
+		flush_and_settle(c);
 	unpin(c);
 }
 
@@ -504,7 +561,8 @@ conn_take_fd(struct conn *c)
 
 	if (out_flush(c) < 0)
 		return -EPIPE;
-	if (c->out != NULL) {
+	/* libuv makes the descriptor nonblocking, as the new owner expects. */
+	if (c->out != NULL || open_poll(c) < 0) {
 		conn_close(c);
 		return -EPIPE;
 	}
@@ -689,8 +747,7 @@ consume(struct conn *c, const char *data, size_t len, struct rest *from)
 		keep_rest(c, data, len, from);
 	if (c->rest != from || from == NULL)
 		mem_free(from);
-	if (c->state != CONN_CLOSING && out_flush(c) == 0)
-		settle(c);
+	flush_and_settle(c);
 }
 
 static void
@@ -750,6 +807,8 @@ look_while_busy(struct conn *c, bool has_ended)
 	if (has_ended)
 		note_end(c);
 	c->is_parked = true;
+	if (is_discarding(c))
+		set_due(c, HEAD_GRACE_MS);
 	set_poll(c);
 }
 
@@ -907,8 +966,31 @@ end_late(struct conn *c)
 		return;
 	}
 	refuse(c, 408);
-	if (c->state != CONN_CLOSING && out_flush(c) == 0)
-		settle(c);
+	flush_and_settle(c);
+}
+
+/* The handler keeps c, which closes, and a new connection takes over the socket. */
+static void
+leave_handler(struct conn *c)
+{
+	struct conn *next = conn_new(c->http, c->fd);
+
+	if (next == NULL) {
+		conn_close(c);
+		return;
+	}
+	next->peer = c->peer;
+	next->end = c->end;
+	next->was_asked = true;
+	next->rest = c->rest;
+	if (next->rest != NULL)
+		next->rest->conn = next;
+	c->rest = NULL;
+	c->fd = -1;
+	c->has_moved = true;
+	conn_close(c);
+	settle(next);
+	unpin(next);
 }
 
 void
@@ -931,6 +1013,10 @@ conn_on_due(struct wheel_node *node)
 				(void)conn_push(c);
 			return;
 		}
+		if (c->out == NULL && is_discarding(c)) {
+			leave_handler(c);
+			return;
+		}
 		if (c->out == NULL && !is_silent(c)) {
 			tell_unanswered(c);
 			return;
@@ -951,7 +1037,7 @@ conn_on_due(struct wheel_node *node)
 void
 conn_drain(struct conn *c)
 {
-	if (c->state == CONN_FRESH || c->state == CONN_IDLE)
+	if (c->state == CONN_FRESH || c->state == CONN_IDLE || is_discarding(c))
 		set_due(c, state_timeout_ms(c));
 }
 
@@ -960,28 +1046,26 @@ conn_drain(struct conn *c)
 int
 conn_open(struct brood_http *http, int fd)
 {
-	struct conn *c = mem_calloc(1, sizeof *c);
-	int r = c != NULL ? loop_poll_init(http->loop, &c->poll, fd) : -ENOMEM;
+	struct conn *c = conn_new(http, fd);
 	socklen_t peer_len = sizeof c->peer;
-	int on = 1;
+	int r = 0;
 
-	if (r < 0) {
-		mem_free(c);
+	if (c == NULL) {
 		(void)close(fd);
-		return r;
+		server_tell_closed(http);
+		return -ENOMEM;
 	}
-	c->poll.data = c;
-	c->http = http;
-	c->fd = fd;
-	c->pins = 1;
-	/* Answers leave whole; of another kind of socket it is refused. */
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-	/* Not when a handler asks: the client may have gone by then. */
-	(void)getpeername(fd, (struct sockaddr *)&c->peer, &peer_len);
-	server_add(http, c);
+	/* Not when a handler asks: the client may have gone by then. If fd is unusable, libuv says why. */
+	if (getpeername(fd, (struct sockaddr *)&c->peer, &peer_len) < 0)
+		r = open_poll(c);
 	set_due(c, state_timeout_ms(c));
-	set_poll(c);
 	/* Often the request is there already. */
-	read_some(c);
-	return 0;
+	if (r == 0)
+		read_some(c);
+	else
+		conn_close(c);
+	if (c->state != CONN_CLOSING)
+		set_poll(c);
+	unpin(c);
+	return r;
 }

@@ -29,6 +29,11 @@
  * chunked answer stays quiet after the client's FIN, we send a leading zero of the next chunk size. It
  * does not change the answer, and a client that has left replies with a reset.
  *
+ * A response to HEAD is complete once it has begun, so no write can fail, and the handler of an endless
+ * stream would hold the connection for ever. Once the client has closed its side or sent its next request,
+ * the handler has HEAD_GRACE_MS to finish. Then it is told that the client has left, and the socket moves
+ * to a new connection. A declared length shows that the stream is finite, and lifts this limit.
+ *
  * How a connection ends without losing a request: the last answer says "Connection: close", then
  * our side is shut down and the peer's bytes are thrown away until it closes, since a close with
  * unread bytes would reset the connection and take the answer with it. An idle one is closed only
@@ -47,6 +52,8 @@
 #include <uv.h>
 
 #include "http/wheel.h"
+
+#define HEAD_GRACE_MS 2000
 
 struct brood_http;
 struct brood_request;
@@ -85,7 +92,9 @@ struct conn {
 	uint8_t state; /* enum conn_state */
 	uint8_t end; /* enum conn_end */
 	uint8_t mask; /* what is polled for */
-	uint8_t pins; /* the handle's, the request's that was handed out */
+	uint8_t pins; /* conn_new()'s, the handle's, the request's that was handed out */
+	bool has_poll; /* the handle is initialized */
+	bool has_moved; /* another connection has its socket */
 	bool is_consuming; /* its requests are being taken from what was read */
 	bool has_more; /* then: bytes of a further request were read already */
 	bool has_answered; /* since the timer was last started */
@@ -96,7 +105,7 @@ struct conn {
 	bool is_late; /* its time has passed, it has one turn more */
 };
 
-/* Takes the descriptor over, also on failure. Returns 0 or a negative errno. */
+/* Takes the descriptor over, also on failure, which counts as a close. Returns 0 or a negative errno. */
 int conn_open(struct brood_http *http, int fd);
 /* The server has begun to drain. */
 void conn_drain(struct conn *c);

@@ -39,6 +39,12 @@ request_take(struct brood_http *http)
 	return r;
 }
 
+bool
+request_is_open_ended_head(const struct brood_request *r)
+{
+	return r->has_begun && r->parse.is_head && !r->has_length;
+}
+
 void
 request_cancel_task(struct brood_request *r)
 {
@@ -68,6 +74,9 @@ request_put(struct brood_request *r)
 {
 	struct brood_http *http = r->http;
 
+	if (r->next_turn != 0)
+		brood_clear(http->loop, r->next_turn);
+	r->next_turn = 0;
 	if (http->is_freed || http->n_spares == SPARES_MAX) {
 		request_free(r);
 		return;

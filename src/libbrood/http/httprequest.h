@@ -29,6 +29,7 @@ struct brood_request {
 	char *extra; /* header lines of the answer, whole */
 	size_t extra_len, extra_cap;
 	struct waiter room; /* to write the answer */
+	brood_id next_turn; /* the immediate that wakes a writer that has yielded; 0: none */
 	struct waiter body; /* more of it */
 	size_t body_noted; /* bytes of it that were there when its time last began */
 	int body_error; /* why no more of the body will come; 0: it may */
@@ -51,6 +52,8 @@ struct brood_request *request_take(struct brood_http *http);
 void request_put(struct brood_request *r);
 void request_free(struct brood_request *r);
 
+/* Whether r is a HEAD request whose response has begun without a declared length. */
+bool request_is_open_ended_head(const struct brood_request *r);
 /* The client has left: cancels the task that handles r, if one does. */
 void request_cancel_task(struct brood_request *r);
 /* From now on the task has nothing to do with r. */

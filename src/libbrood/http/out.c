@@ -57,21 +57,21 @@ fail(struct conn *c, int error)
 }
 
 static ssize_t
-send_all(int fd, struct iovec *all, int n)
+send_all(int fd, struct iovec *all, int n, int flags)
 {
 	struct msghdr m = {.msg_iov = all, .msg_iovlen = (size_t)n};
 	ssize_t sent;
 
+	flags |= MSG_DONTWAIT | MSG_NOSIGNAL;
 	do {
-		sent = n == 1 ? send(fd, all->iov_base, all->iov_len, MSG_DONTWAIT | MSG_NOSIGNAL)
-		              : sendmsg(fd, &m, MSG_DONTWAIT | MSG_NOSIGNAL);
+		sent = n == 1 ? send(fd, all->iov_base, all->iov_len, flags) : sendmsg(fd, &m, flags);
 	} while (sent < 0 && errno == EINTR);
 	return sent;
 }
 
 /* Writes what is gathered, then parts. */
 static int
-send_parts(struct conn *c, struct iovec *parts, int n)
+send_parts(struct conn *c, struct iovec *parts, int n, int flags)
 {
 	struct brood_http *http = c->http;
 	struct iovec all[4] = {{.iov_base = http->out, .iov_len = http->out_len}};
@@ -82,7 +82,7 @@ send_parts(struct conn *c, struct iovec *parts, int n)
 	http->out_len = 0;
 	http->gatherer = NULL;
 	if (c->out == NULL) {
-		sent = send_all(c->fd, all, n + 1);
+		sent = send_all(c->fd, all, n + 1, flags);
 		if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK)
 			return fail(c, -EPIPE);
 	}
@@ -91,12 +91,24 @@ send_parts(struct conn *c, struct iovec *parts, int n)
 	return 0;
 }
 
-int
-out_flush(struct conn *c)
+static int
+send_gathered(struct conn *c, int flags)
 {
 	if (c->http->gatherer != c || c->http->out_len == 0)
 		return c->state == CONN_CLOSING ? -EPIPE : 0;
-	return send_parts(c, NULL, 0);
+	return send_parts(c, NULL, 0, flags);
+}
+
+int
+out_flush(struct conn *c)
+{
+	return send_gathered(c, 0);
+}
+
+int
+out_flush_last(struct conn *c)
+{
+	return send_gathered(c, MSG_MORE);
 }
 
 /* From here on it is this connection's bytes that are gathered. */
@@ -125,7 +137,7 @@ out_writev(struct conn *c, struct iovec *parts, int n)
 	for (int i = 0; i < n; i++)
 		len += parts[i].iov_len;
 	if (len > HTTP_OUT_MAX - http->out_len)
-		return send_parts(c, parts, n);
+		return send_parts(c, parts, n, 0);
 	for (int i = 0; i < n; i++) {
 		memcpy(http->out + http->out_len, parts[i].iov_base, parts[i].iov_len);
 		http->out_len += parts[i].iov_len;

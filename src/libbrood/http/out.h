@@ -19,6 +19,8 @@ int out_writev(struct conn *c, struct iovec *parts, int n);
 char *out_room(struct conn *c, size_t len);
 /* Writes what is gathered for c. Returns as out_write(). */
 int out_flush(struct conn *c);
+/* The same, but TCP holds the last packet back for the shutdown(2) that must follow. */
+int out_flush_last(struct conn *c);
 /* The socket has room again. False: it took nothing after all, or the connection was closed. */
 bool out_send_rest(struct conn *c);
 

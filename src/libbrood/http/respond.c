@@ -20,6 +20,11 @@
 #define TYPE_MAX    1024
 /* Status line, Date, Content-Length or Transfer-Encoding, Connection, the names of headers. */
 #define HEAD_MAX 512
+/* A writer yields after so many pieces and so much time. For on_room that means -EAGAIN, which a program
+ * may take for a slow client, so its slice is longer. */
+#define SLICE_PIECES     16
+#define TASK_SLICE_MS    2
+#define ON_ROOM_SLICE_MS 50
 
 _Static_assert(HEAD_MAX + TYPE_MAX + EXTRA_MAX <= HTTP_OUT_MAX, "a head fits");
 
@@ -346,24 +351,63 @@ write_piece(struct brood_request *r, const void *data, size_t len)
 	return result == 0 ? conn_push(r->conn) : result;
 }
 
+static void
+on_next_turn(struct brood_loop *loop, void *arg)
+{
+	struct brood_request *r = arg;
+
+	(void)loop;
+	r->next_turn = 0;
+	r->http->burst.request = NULL;
+	waiter_tell(&r->room, r);
+}
+
+/* A client that keeps up never makes the writer wait, so the writer would hold the loop. Returns 0, or
+ * the error of the write. */
+static int
+share_loop(struct brood_request *r)
+{
+	struct brood_loop *loop = r->http->loop;
+	struct burst *b = &r->http->burst;
+	uint64_t held_ms;
+	int result;
+
+	if (b->request != r || b->turn != loop->stats.turns)
+		*b = (struct burst){.request = r, .turn = loop->stats.turns, .began_ns = uv_hrtime()};
+	if (++b->n_pieces <= SLICE_PIECES)
+		return 0;
+	held_ms = (uv_hrtime() - b->began_ns) / 1000000;
+	if (held_ms < (r->room.fn != NULL ? ON_ROOM_SLICE_MS : TASK_SLICE_MS))
+		return 0;
+	if (r->next_turn == 0)
+		r->next_turn = brood_set_immediate(loop, on_next_turn, r);
+	result = r->next_turn != 0 ? waiter_wait(&r->room, loop) : 0;
+	if (result == -EBADF || r->room.fn != NULL)
+		return result;
+	/* A caller that cannot wait may write until the socket is full. For HEAD, it never is. */
+	return request_is_open_ended_head(r) && held_ms >= HEAD_GRACE_MS ? result : 0;
+}
+
 int
 brood_respond_write(struct brood_request *r, const void *data, size_t len)
 {
 	IN_SERVER(r->http);
 	struct conn *c = r->conn;
+	int result;
 
 	if (!r->has_begun || (!r->may_write && len > 0))
 		return -EINVAL;
 	if (r->has_length && len > r->left)
 		return -EMSGSIZE;
-	while (!conn_is_closing(c) && conn_is_full(c)) {
-		int result = waiter_wait(&r->room, r->http->loop);
-
-		if (result < 0)
-			return result;
-	}
+	result = conn_is_closing(c) ? 0 : share_loop(r);
+	while (result == 0 && !conn_is_closing(c) && conn_is_full(c))
+		result = waiter_wait(&r->room, r->http->loop);
+	if (result < 0)
+		return result;
 	if (conn_is_closing(c))
 		return -EPIPE;
+	if (r->has_length && len > r->left)
+		return -EMSGSIZE; /* another task has written meanwhile */
 	r->left -= r->has_length ? len : 0;
 	if (len == 0 || !r->has_body)
 		return 0;

@@ -154,8 +154,8 @@ server_add(struct brood_http *http, struct conn *c)
 	http->pins++;
 }
 
-static void
-tell_closed(struct brood_http *http)
+void
+server_tell_closed(struct brood_http *http)
 {
 	if (http->options.on_closed != NULL)
 		http->options.on_closed(1, http->options.data);
@@ -172,10 +172,11 @@ tell_drained(struct brood_http *http)
 }
 
 void
-server_forget(struct brood_http *http)
+server_forget(struct brood_http *http, bool has_moved)
 {
 	http->n_conns--;
-	tell_closed(http);
+	if (!has_moved)
+		server_tell_closed(http);
 	tell_drained(http);
 }
 
@@ -183,11 +184,8 @@ int
 brood_http_serve(struct brood_http *http, int fd)
 {
 	IN_SERVER(http);
-	int r = conn_open(http, fd);
 
-	if (r < 0)
-		tell_closed(http);
-	return r;
+	return conn_open(http, fd);
 }
 
 void

@@ -26,6 +26,13 @@
 struct conn;
 struct rest;
 
+/* Consecutive writes to one response, in one turn of the loop. */
+struct burst {
+	const struct brood_request *request; /* only compared */
+	uint64_t turn, began_ns;
+	unsigned n_pieces;
+};
+
 struct brood_http {
 	struct brood_loop *loop;
 	struct brood_sched *sched; /* that of the loop, or NULL */
@@ -46,6 +53,7 @@ struct brood_http {
 	bool has_told_unanswered; /* a request that the program has forgotten: said once */
 	time_t date_s;
 	char date[HTTP_DATE_LEN + 1];
+	struct burst burst;
 	bool is_reading; /* in is in use */
 	struct conn *gatherer; /* whose bytes are in out; NULL: none are */
 	size_t out_len;
@@ -55,8 +63,10 @@ struct brood_http {
 
 /* For conn: one connection more, one less; one's memory is free. */
 void server_add(struct brood_http *http, struct conn *c);
-void server_forget(struct brood_http *http);
+void server_forget(struct brood_http *http, bool has_moved);
 void server_unpin(struct brood_http *http);
+/* Tells the program that a descriptor was closed, as server_forget() does unless the socket has moved. */
+void server_tell_closed(struct brood_http *http);
 
 /* "Thu, 01 Jan 1970 00:00:00 GMT" of now. */
 const char *server_date(struct brood_http *http);

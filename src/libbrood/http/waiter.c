@@ -40,8 +40,9 @@ waiter_wait(struct waiter *w, const struct brood_loop *loop)
 	DL_APPEND(w->tasks, &me);
 	r = task_wait(me.task, stop_waiting);
 	/* After waiter_end() there is no w any more. */
-	if (me.is_listed)
-		DL_DELETE(w->tasks, &me);
+	if (!me.is_listed)
+		return -EBADF;
+	DL_DELETE(w->tasks, &me);
 	return r;
 }
 
@@ -69,9 +70,7 @@ waiter_end(struct waiter *w)
 	DL_FOREACH (w->tasks, one) {
 		one->is_listed = false;
 		if (one->task->state == TASK_WAITING)
-			task_wake(one->task, -EBADF);
-		else
-			one->task->woken_with = -EBADF;
+			task_wake(one->task, 0);
 	}
 	*w = (struct waiter){0};
 }

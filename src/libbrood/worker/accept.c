@@ -121,7 +121,7 @@ worker_give(struct brood_worker *w, int fd, const struct listener *l)
 {
 	int one = 1;
 
-	if (!l->is_unix)
+	if (!l->is_unix && !l->has_nodelay)
 		(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
 	w->conns++;
 	w->has_accepted = true;

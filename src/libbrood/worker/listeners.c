@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,6 +119,7 @@ listeners_take(struct listener_set *set, const char *const *names)
 			continue;
 		found++;
 		*l = (struct listener){.fd = fd, .is_unix = listener_fd_is_unix(fd)};
+		l->has_nodelay = listener_fd_has_nodelay(fd);
 		copy_name(all, (size_t)i, l->name);
 		if (!is_wanted(names, l->name))
 			continue;
@@ -143,6 +145,15 @@ bool
 listener_fd_is_unix(int fd)
 {
 	return socket_option(fd, SO_DOMAIN) == AF_UNIX;
+}
+
+bool
+listener_fd_has_nodelay(int fd)
+{
+	int value = 0;
+	socklen_t len = sizeof value;
+
+	return getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &value, &len) == 0 && value != 0;
 }
 
 int
@@ -337,6 +348,8 @@ listeners_bind(struct listener_set *set, const char *address)
 	*l = (struct listener){.fd = r, .is_own = true, .is_unix = a.any.sa_family == AF_UNIX};
 	if (l->is_unix)
 		memcpy(l->path, a.local.sun_path, sizeof l->path);
+	else
+		l->has_nodelay = setsockopt(r, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)) == 0;
 	name_address(l->fd, address, l->name);
 	set->n++;
 	return set->defers_listen ? 0 : listener_listen(l);

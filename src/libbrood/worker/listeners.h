@@ -16,6 +16,7 @@ struct listener {
 	int fd; /* -1: given back */
 	bool is_own; /* we bound it: what is queued on it dies with us */
 	bool is_unix;
+	bool has_nodelay; /* its connections inherit TCP_NODELAY */
 	char name[LISTENERS_NAME_MAX]; /* of LISTEN_FDNAMES, or the address; may be empty */
 	char path[108]; /* of a socket file that we made, else "" */
 };
@@ -54,6 +55,7 @@ int listeners_bind_udp(const char *address);
 /* Closes it; a socket file of ours goes with it. Nobody may watch it any more (R12). */
 void listener_close(struct listener *l);
 bool listener_fd_is_unix(int fd);
+bool listener_fd_has_nodelay(int fd);
 /* -1: it has none. */
 int listener_port(int fd);
 

@@ -79,6 +79,7 @@ take_place(struct ring *r, const char *name, int fd)
 	}
 	p->listener.fd = fd;
 	p->listener.is_unix = fd >= 0 && listener_fd_is_unix(fd);
+	p->listener.has_nodelay = fd >= 0 && listener_fd_has_nodelay(fd);
 	if (len >= sizeof p->listener.name)
 		len = sizeof p->listener.name - 1;
 	memcpy(p->listener.name, name, len);
