@@ -73,8 +73,9 @@ answer_time(struct brood_request *r, const char *what, unsigned ms, const char *
 }
 
 static void
-answer_facts(struct brood_request *r, const struct door *d)
+answer_facts(struct brood_request *r, void *door)
 {
+	const struct door *d = door;
 	const struct hello *h = d->hello;
 	const char *accept = brood_request_header(r, "Accept");
 	struct facts f = {
@@ -258,48 +259,85 @@ compute_by_thread(struct hello *h, struct brood_request *r, unsigned ms)
 
 /* --- the paths ------------------------------------------------------------------------------- */
 
-static bool
-is_allowed(const struct brood_request *r)
+static void
+answer_health(struct brood_request *r, void *door)
 {
-	const char *method = brood_request_method(r);
-
-	return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+	(void)door;
+	answer(r, 200, "text/plain", "ok\n", 3);
 }
 
 static void
-answer_route(struct brood_request *r, struct door *d, struct route route)
+answer_io(struct brood_request *r, void *door)
 {
-	switch (route.kind) {
-	case ROUTE_FACTS:
-		answer_facts(r, d);
-		return;
-	case ROUTE_HEALTH:
-		answer(r, 200, "text/plain", "ok\n", 3);
-		return;
-	case ROUTE_IO:
-		wait_a_while(d->hello, r, route.ms);
-		return;
-	case ROUTE_CPU:
-		compute(route.ms);
-		answer_time(r, "computed", route.ms, NULL);
-		return;
-	case ROUTE_OFFLOAD:
-		compute_by_offload(d->hello, r, route.ms);
-		return;
-	case ROUTE_THREAD:
-		compute_by_thread(d->hello, r, route.ms);
-		return;
-	case ROUTE_CRASH:
-		abort();
-	case ROUTE_BAD:
+	unsigned ms;
+
+	if (route_ms(brood_request_target(r), ROUTE_IO_MAX_MS, &ms))
+		wait_a_while(((struct door *)door)->hello, r, ms);
+	else
+		answer_error(r, 400, "Bad Request");
+}
+
+static void
+answer_cpu(struct brood_request *r, void *door)
+{
+	unsigned ms;
+
+	(void)door;
+	if (!route_ms(brood_request_target(r), ROUTE_CPU_MAX_MS, &ms)) {
 		answer_error(r, 400, "Bad Request");
 		return;
-	case ROUTE_UNKNOWN:
-	case ROUTE_MAX:
-		break;
 	}
+	compute(ms);
+	answer_time(r, "computed", ms, NULL);
+}
+
+static void
+answer_offload(struct brood_request *r, void *door)
+{
+	const char *target = brood_request_target(r);
+	bool is_thread;
+	unsigned ms;
+
+	if (!route_ms(target, ROUTE_CPU_MAX_MS, &ms) || !route_by(target, &is_thread))
+		answer_error(r, 400, "Bad Request");
+	else if (is_thread)
+		compute_by_thread(((struct door *)door)->hello, r, ms);
+	else
+		compute_by_offload(((struct door *)door)->hello, r, ms);
+}
+
+static void
+crash(struct brood_request *r, void *door)
+{
+	(void)r, (void)door;
+	abort();
+}
+
+static void
+answer_not_found(struct brood_request *r, void *door)
+{
+	(void)door;
 	answer_error(r, 404, "Not Found");
 }
+
+static void
+answer_not_allowed(struct brood_request *r, void *door)
+{
+	(void)door;
+	answer_error(r, 405, "Method Not Allowed");
+}
+
+const struct brood_route answer_routes[] = {
+    {"GET /{$}", answer_facts},
+    {"GET /healthz", answer_health},
+    {"GET /io", answer_io},
+    {"GET /cpu", answer_cpu},
+    {"GET /cpu-offload", answer_offload},
+    {"GET /crash", crash},
+    {"GET /", answer_not_found},
+    {"/", answer_not_allowed},
+    {NULL, NULL},
+};
 
 void
 answer_request(struct brood_request *r, void *data)
@@ -307,8 +345,5 @@ answer_request(struct brood_request *r, void *data)
 	struct door *d = data;
 
 	d->hello->requests++;
-	if (is_allowed(r))
-		answer_route(r, d, route_find(brood_request_target(r)));
-	else
-		answer_error(r, 405, "Method Not Allowed");
+	brood_router_dispatch(d->hello->router, r, d);
 }

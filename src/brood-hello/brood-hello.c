@@ -221,6 +221,7 @@ finish(struct hello *h, int code)
 		free(d);
 	}
 	h->doors = NULL;
+	brood_router_free(h->router);
 	return code;
 }
 
@@ -331,7 +332,8 @@ start(struct hello *h)
 	    .idle_ms = KEEP_ALIVE_MS,
 	    .drain_idle_ms = env_ms("BROOD_HELLO_IDLE_MS", IDLE_GRACE_MS),
 	};
-	h->loop = brood_loop_new();
+	h->router = brood_router_new(answer_routes);
+	h->loop = h->router != NULL ? brood_loop_new() : NULL;
 	if (h->loop == NULL)
 		return fail(EX_OSERR, "cannot create the event loop", strerror(errno));
 	h->pid = getpid();

@@ -20,6 +20,7 @@ struct door {
 struct hello {
 	struct brood_loop *loop;
 	struct brood_worker *worker; /* NULL: closed */
+	struct brood_router *router;
 	struct door *doors;
 	unsigned draining; /* doors with connections left */
 	unsigned conns;
@@ -29,6 +30,7 @@ struct hello {
 	struct job *jobs; /* requests that wait, a list */
 };
 
+extern const struct brood_route answer_routes[];
 /* Of struct brood_http_options; data is the door. */
 void answer_request(struct brood_request *r, void *data);
 /* What still waits for its time is answered now, for nobody. */

@@ -7,29 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct {
-	const char *path;
-	enum route_kind kind;
-	unsigned max_ms; /* 0: takes no ms */
-} paths[] = {
-    {"/", ROUTE_FACTS, 0},
-    {"/healthz", ROUTE_HEALTH, 0},
-    {"/io", ROUTE_IO, ROUTE_IO_MAX_MS},
-    {"/cpu", ROUTE_CPU, ROUTE_CPU_MAX_MS},
-    {"/cpu-offload", ROUTE_OFFLOAD, ROUTE_CPU_MAX_MS},
-    {"/crash", ROUTE_CRASH, 0},
-};
-
-/* Proxies send the absolute form; the origin server has to understand it. */
-static const char *
-skip_authority(const char *target)
-{
-	if (*target == '/' || strncasecmp(target, "http://", 7) != 0)
-		return target;
-	target += 7 + strcspn(target + 7, "/?");
-	return *target == '/' ? target : "/";
-}
-
 static bool
 parse_ms(const char *s, size_t len, unsigned max, unsigned *ret_ms)
 {
@@ -56,11 +33,13 @@ is_text(const char *s, size_t len, const char *text)
 
 /* How many members of the query begin with that; the value is the last one's. */
 static unsigned
-find_members(const char *query, const char *begin, const char **ret_value, size_t *ret_len)
+find_members(const char *target, const char *begin, const char **ret_value, size_t *ret_len)
 {
+	const char *query = target + strcspn(target, "?#");
 	size_t begin_len = strlen(begin);
 	unsigned found = 0;
 
+	query += *query == '?';
 	while (*query != '\0') {
 		size_t len = strcspn(query, "&");
 
@@ -75,50 +54,24 @@ find_members(const char *query, const char *begin, const char **ret_value, size_
 	return found;
 }
 
-/* Exactly one. */
-static bool
-query_ms(const char *query, unsigned max, unsigned *ret_ms)
+bool
+route_ms(const char *target, unsigned max, unsigned *ret_ms)
 {
 	const char *value;
 	size_t len;
 
-	return find_members(query, "ms=", &value, &len) == 1 && parse_ms(value, len, max, ret_ms);
+	return find_members(target, "ms=", &value, &len) == 1 && parse_ms(value, len, max, ret_ms);
 }
 
-/* At most one. */
-static enum route_kind
-query_by(const char *query)
+bool
+route_by(const char *target, bool *ret_is_thread)
 {
 	const char *value;
 	size_t len;
-	unsigned found = find_members(query, "by=", &value, &len);
+	unsigned found = find_members(target, "by=", &value, &len);
 
-	if (found == 0 || (found == 1 && is_text(value, len, "offload")))
-		return ROUTE_OFFLOAD;
-	return found == 1 && is_text(value, len, "thread") ? ROUTE_THREAD : ROUTE_BAD;
-}
-
-struct route
-route_find(const char *target)
-{
-	struct route r = {ROUTE_UNKNOWN, 0};
-	const char *query;
-	size_t len;
-
-	target = skip_authority(target);
-	len = strcspn(target, "?#");
-	query = target + len + (target[len] == '?');
-	for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-		if (!is_text(target, len, paths[i].path))
-			continue;
-		r.kind = paths[i].kind;
-		if (r.kind == ROUTE_OFFLOAD)
-			r.kind = query_by(query);
-		if (paths[i].max_ms > 0 && !query_ms(query, paths[i].max_ms, &r.ms))
-			r.kind = ROUTE_BAD;
-		break;
-	}
-	return r;
+	*ret_is_thread = found == 1 && is_text(value, len, "thread");
+	return found == 0 || *ret_is_thread || (found == 1 && is_text(value, len, "offload"));
 }
 
 /* "q=0.75" in thousandths; what is no number counts as 1. */

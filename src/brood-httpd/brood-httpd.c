@@ -202,7 +202,8 @@ on_start(struct brood_loop *loop, struct brood_worker *w, struct brood_http *htt
 	options.asker.arg = h;
 	h->loop = loop;
 	h->asker = asker_new(loop, &options.asker);
-	if (!h->asker)
+	h->router = brood_router_new(site_routes);
+	if (!h->asker || !h->router)
 		return fail(EX_OSERR, "cannot start", strerror(ENOMEM));
 	if (h->keep_history)
 		site_begin_history(h);
@@ -241,5 +242,6 @@ main(int argc, char **argv)
 	code = brood_serve(&service);
 	history_free(httpd.history);
 	asker_free(httpd.asker);
+	brood_router_free(httpd.router);
 	return code;
 }

@@ -15,6 +15,7 @@ struct history;
 
 struct httpd {
 	struct brood_loop *loop;
+	struct brood_router *router;
 	struct asker *asker;
 	const char *hosts; /* further names of this server; see hosts.h */
 	char machine[256]; /* its name */
@@ -25,6 +26,7 @@ struct httpd {
 	uint64_t seen_ms; /* brood_now() of the last look at the page */
 };
 
+extern const struct brood_route site_routes[];
 /* A function for struct brood_service; data is the struct httpd. */
 void site_on_request(struct brood_request *r, void *data);
 /* Begins to keep the figures of the last hour. */

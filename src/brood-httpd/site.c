@@ -21,22 +21,16 @@
 #include "brood-httpd/httpd.h"
 
 #define HOUR_MS (3600 * UINT64_C(1000))
+#define TEXT    "text/plain; charset=utf-8"
+#define JSON    "application/json"
 
 /* A request that waits for the master. */
 struct visit {
 	struct httpd *httpd;
 	struct brood_request *request;
-	const struct place *place;
-};
-
-struct place {
-	const char *path, *type;
-	/* A part of the page: its content. */
-	const unsigned char *content;
-	const size_t *len;
-	/* Else: how it is made of the master's answer. Returns the status of HTTP. */
+	const char *type;
+	/* Makes the body from the master's answer. Returns the HTTP status. */
 	int (*make)(const struct answer *a, struct visit *v, struct str *out);
-	bool with_reports;
 };
 
 /* --- what is made of an answer ------------------------------------------------------------------- */
@@ -161,45 +155,6 @@ make_page(const struct answer *a, struct visit *v, struct str *out)
 	return add_json(out, page, JSON_COMPACT | JSON_REAL_PRECISION(5));
 }
 
-/* --- the places ---------------------------------------------------------------------------------- */
-
-#define TEXT "text/plain; charset=utf-8"
-#define JSON "application/json"
-
-static const struct place places[] = {
-    {.path = "/",
-        .type = "text/html; charset=utf-8",
-        .content = asset_html,
-        .len = &asset_html_len},
-    {.path = "/page.css",
-        .type = "text/css; charset=utf-8",
-        .content = asset_css,
-        .len = &asset_css_len},
-    {.path = "/page.js",
-        .type = "text/javascript; charset=utf-8",
-        .content = asset_js,
-        .len = &asset_js_len},
-    {.path = "/page.json", .type = JSON, .make = make_page, .with_reports = true},
-    {.path = "/status.json", .type = JSON, .make = make_status},
-    {.path = "/metrics",
-        .type = "text/plain; version=0.0.4; charset=utf-8",
-        .make = make_metrics,
-        .with_reports = true},
-    {.path = "/livez", .type = TEXT, .make = make_livez},
-    {.path = "/readyz", .type = TEXT, .make = make_readyz},
-};
-
-static const struct place *
-find_place(const char *target)
-{
-	size_t len = strcspn(target, "?#");
-
-	for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++)
-		if (strlen(places[i].path) == len && strncmp(places[i].path, target, len) == 0)
-			return &places[i];
-	return NULL;
-}
-
 /* --- answering ----------------------------------------------------------------------------------- */
 
 static void
@@ -233,58 +188,130 @@ on_answer(const struct answer *a, void *arg)
 {
 	struct visit *v = arg;
 	struct str out = {0};
-	int status = v->place->make(a, v, &out);
+	int status = v->make(a, v, &out);
 
 	if (str_failed(&out) || status == 500)
 		respond_text(v->request, 500, "out of memory\n");
 	else
-		respond(v->request, status, v->place->type, str_text(&out), out.len);
+		respond(v->request, status, v->type, str_text(&out), out.len);
 	str_free(&out);
 	free(v);
 }
 
 static void
-ask(struct httpd *h, struct brood_request *r, const struct place *place)
+ask(struct visit visit, bool with_reports)
 {
 	struct visit *v = malloc(sizeof(*v));
 
 	if (!v) {
-		respond_text(r, 500, "out of memory\n");
+		respond_text(visit.request, 500, "out of memory\n");
 		return;
 	}
-	*v = (struct visit){.httpd = h, .request = r, .place = place};
-	asker_ask(h->asker, place->with_reports, on_answer, v);
+	*v = visit;
+	if (with_reports)
+		asker_count_connections(v->httpd->asker);
+	asker_ask(v->httpd->asker, with_reports, on_answer, v);
 }
+
+/* --- the routes ---------------------------------------------------------------------------------- */
+
+static void
+get_html(struct brood_request *r, void *httpd)
+{
+	(void)httpd;
+	respond(r, 200, "text/html; charset=utf-8", asset_html, asset_html_len);
+}
+
+static void
+get_css(struct brood_request *r, void *httpd)
+{
+	(void)httpd;
+	respond(r, 200, "text/css; charset=utf-8", asset_css, asset_css_len);
+}
+
+static void
+get_js(struct brood_request *r, void *httpd)
+{
+	(void)httpd;
+	respond(r, 200, "text/javascript; charset=utf-8", asset_js, asset_js_len);
+}
+
+static void
+get_page(struct brood_request *r, void *httpd)
+{
+	struct httpd *h = httpd;
+
+	h->seen_ms = brood_now(h->loop);
+	site_begin_history(h);
+	ask((struct visit){h, r, JSON, make_page}, true);
+}
+
+static void
+get_status(struct brood_request *r, void *httpd)
+{
+	ask((struct visit){httpd, r, JSON, make_status}, false);
+}
+
+static void
+get_metrics(struct brood_request *r, void *httpd)
+{
+	ask((struct visit){httpd, r, "text/plain; version=0.0.4; charset=utf-8", make_metrics},
+	    true);
+}
+
+static void
+get_livez(struct brood_request *r, void *httpd)
+{
+	ask((struct visit){httpd, r, TEXT, make_livez}, false);
+}
+
+static void
+get_readyz(struct brood_request *r, void *httpd)
+{
+	ask((struct visit){httpd, r, TEXT, make_readyz}, false);
+}
+
+static void
+respond_not_found(struct brood_request *r, void *httpd)
+{
+	(void)httpd;
+	respond_text(r, 404,
+	    "Not found. Try /, /metrics, /livez, /readyz and /status.json; see brood-httpd(8).\n");
+}
+
+static void
+respond_read_only(struct brood_request *r, void *httpd)
+{
+	(void)httpd;
+	(void)brood_respond_header(r, "Allow", "GET, HEAD");
+	respond_text(r, 405, "This server is read-only.\n");
+}
+
+const struct brood_route site_routes[] = {
+    {"GET /{$}", get_html},
+    {"GET /page.css", get_css},
+    {"GET /page.js", get_js},
+    {"GET /page.json", get_page},
+    {"GET /status.json", get_status},
+    {"GET /metrics", get_metrics},
+    {"GET /livez", get_livez},
+    {"GET /readyz", get_readyz},
+    {"GET /", respond_not_found},
+    {"/", respond_read_only},
+    {NULL, NULL},
+};
 
 void
 site_on_request(struct brood_request *r, void *data)
 {
-	const char *method = brood_request_method(r);
-	const struct place *place = find_place(brood_request_target(r));
 	struct httpd *h = data;
 
-	if (!hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts)) {
+	if (hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts))
+		brood_router_dispatch(h->router, r, h);
+	else
 		respond_text(r, 403,
 		    "Unknown host name. If it is correct, add it to hosts in the [http] section; "
 		    "see brood.conf(5).\n");
-	} else if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
-		(void)brood_respond_header(r, "Allow", "GET, HEAD");
-		respond_text(r, 405, "This server is read-only.\n");
-	} else if (!place) {
-		respond_text(r, 404,
-		    "Not found. Try /, /metrics, /livez, /readyz and /status.json; see "
-		    "brood-httpd(8).\n");
-	} else if (place->content) {
-		respond(r, 200, place->type, place->content, *place->len);
-	} else {
-		if (place->make == make_page) {
-			h->seen_ms = brood_now(h->loop);
-			site_begin_history(h);
-		}
-		if (place->with_reports)
-			asker_count_connections(h->asker);
-		ask(h, r, place);
-	}
 }
 
 /* --- the last hour ------------------------------------------------------------------------------- */

@@ -450,6 +450,20 @@ int brood_respond_end(struct brood_request *r);
 /* The answer can't be completed: closes the connection, so that the client notices it. r is gone. */
 void brood_respond_abort(struct brood_request *r);
 
+/* Routes, with the patterns of Go's net/http: "GET /notes/{id}", "/files/{path...}". */
+struct brood_router;
+struct brood_route {
+	const char *pattern;	/* must outlive the router; NULL ends the table */
+	brood_request_fn *fn;
+};
+/* EINVAL: a pattern is invalid or conflicts with another, and was named on standard error. */
+struct brood_router *brood_router_new(const struct brood_route *routes);
+void brood_router_free(struct brood_router *router);
+/* From any thread: calls the most specific route's handler with data, or responds with 404 or 405. */
+void brood_router_dispatch(const struct brood_router *router, struct brood_request *r, void *data);
+/* The value of the wildcard {name} or {name...}, as for brood_request_query(). */
+int brood_request_param(const struct brood_request *r, const char *name, char *buf, size_t size);
+
 /* --- HTTP/1.1, the client ---------------------------------------------------------------------- */
 
 struct brood_response;

@@ -88,6 +88,14 @@ tests_fuzz_fuzz_response_CPPFLAGS = $(http_cppflags)
 tests_fuzz_fuzz_response_LDADD = $(HTTP_LIBS)
 tests_fuzz_fuzz_response_LDFLAGS = $(fuzz_ldflags)
 
+if HAVE_LLHTTP
+FUZZ_TARGETS += tests/fuzz/fuzz_router
+endif
+tests_fuzz_fuzz_router_SOURCES = tests/fuzz/fuzz_router.c tests/lib/httpbed.c tests/lib/httpbed.h $(fuzz_driver)
+tests_fuzz_fuzz_router_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
+tests_fuzz_fuzz_router_LDADD = $(HTTP_LIBS)
+tests_fuzz_fuzz_router_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_node
 tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c $(fuzz_driver)
 tests_fuzz_fuzz_node_LDADD = $(PROTO_LIBS)

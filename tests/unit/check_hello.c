@@ -5,50 +5,33 @@
 
 #include "brood-hello/route.h"
 
-START_TEST(target_names_route_and_time)
+START_TEST(query_names_time_and_method)
 {
 	static const struct {
 		const char *target;
-		enum route_kind kind;
-		unsigned ms;
+		int ms; /* -1: invalid */
 	} rows[] = {
-	    {"/", ROUTE_FACTS, 0},
-	    {"/?a=b", ROUTE_FACTS, 0},
-	    {"http://host/", ROUTE_FACTS, 0},
-	    {"HTTP://host", ROUTE_FACTS, 0},
-	    {"http://host?x", ROUTE_FACTS, 0},
-	    {"/healthz", ROUTE_HEALTH, 0},
-	    {"/crash", ROUTE_CRASH, 0},
-	    {"/io?ms=0", ROUTE_IO, 0},
-	    {"/io?ms=600000", ROUTE_IO, 600000},
-	    {"/io?a&ms=7&b", ROUTE_IO, 7},
-	    {"/cpu?ms=60000", ROUTE_CPU, 60000},
-	    {"/cpu-offload?ms=100", ROUTE_OFFLOAD, 100},
-	    {"/cpu-offload?by=offload&ms=100", ROUTE_OFFLOAD, 100},
-	    {"/cpu-offload?ms=100&by=thread", ROUTE_THREAD, 100},
-	    {"/cpu-offload?ms=100&by=threads", ROUTE_BAD, 0},
-	    {"/cpu-offload?ms=100&by=", ROUTE_BAD, 0},
-	    {"/cpu-offload?ms=100&by=thread&by=thread", ROUTE_BAD, 0},
-	    {"/cpu-offload?by=thread", ROUTE_BAD, 0},
-	    {"/io?ms=600001", ROUTE_BAD, 0},
-	    {"/cpu?ms=60001", ROUTE_BAD, 0},
-	    {"/io?ms=-1", ROUTE_BAD, 0},
-	    {"/io?ms=", ROUTE_BAD, 0},
-	    {"/io?ms=1&ms=1", ROUTE_BAD, 0},
-	    {"/io?ms=99999999999999999999", ROUTE_BAD, 0},
-	    {"/io", ROUTE_BAD, 0},
-	    {"/iox?ms=1", ROUTE_UNKNOWN, 0},
-	    {"", ROUTE_UNKNOWN, 0},
-	    {"*", ROUTE_UNKNOWN, 0},
+	    {"/io?ms=0", 0},
+	    {"http://host/io?ms=60000", 60000},
+	    {"/io?a&ms=7&b", 7},
+	    {"/io?ms=60001", -1},
+	    {"/io?ms=-1", -1},
+	    {"/io?ms=", -1},
+	    {"/io?ms=1&ms=1", -1},
+	    {"/io?ms=99999999999999999999", -1},
+	    {"/io", -1},
 	};
+	bool is_thread;
+	unsigned ms;
 
-	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-		struct route r = route_find(rows[i].target);
-
-		ck_assert_msg(r.kind == rows[i].kind, "%s: %d", rows[i].target, (int)r.kind);
-		if (r.kind != ROUTE_BAD)
-			ck_assert_uint_eq(r.ms, rows[i].ms);
-	}
+	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+		ck_assert_int_eq(route_ms(rows[i].target, 60000, &ms) ? (int)ms : -1, rows[i].ms);
+	ck_assert(route_by("/cpu-offload?ms=100", &is_thread) && !is_thread);
+	ck_assert(route_by("/cpu-offload?by=offload&ms=100", &is_thread) && !is_thread);
+	ck_assert(route_by("/cpu-offload?ms=100&by=thread", &is_thread) && is_thread);
+	ck_assert(!route_by("/cpu-offload?by=threads", &is_thread));
+	ck_assert(!route_by("/cpu-offload?by=", &is_thread));
+	ck_assert(!route_by("/cpu-offload?by=thread&by=thread", &is_thread));
 }
 END_TEST
 
@@ -89,7 +72,7 @@ main(void)
 	SRunner *runner;
 	int failed;
 
-	tcase_add_test(tc, target_names_route_and_time);
+	tcase_add_test(tc, query_names_time_and_method);
 	tcase_add_test(tc, page_only_for_who_prefers_it);
 	suite_add_tcase(suite, tc);
 	runner = srunner_create(suite);

@@ -79,7 +79,7 @@ use_big_frame(struct brood_request *r)
 }
 
 static void
-on_request(struct brood_request *r, void *data)
+on_other(struct brood_request *r, void *data)
 {
 	const char *target = brood_request_target(r);
 
@@ -105,6 +105,27 @@ on_request(struct brood_request *r, void *data)
 	} else {
 		ck_assert_int_eq(brood_respond(r, 200, NULL, "pong", 4), 0);
 	}
+}
+
+static void
+repeat_word(struct brood_request *r, void *data)
+{
+	char word[16];
+	int len = brood_request_param(r, "word", word, sizeof word), result;
+
+	(void)data;
+	ck_assert_int_gt(len, 0);
+	(void)brood_respond_begin(r, 200, NULL, NULL, NULL);
+	while ((result = brood_respond_write(r, word, (size_t)len)) == 0)
+		continue;
+	(void)brood_respond_end(r);
+	stream_result = result;
+}
+
+static void
+on_request(struct brood_request *r, void *router)
+{
+	brood_router_dispatch(router, r, NULL);
 }
 
 static bool
@@ -136,26 +157,39 @@ on_start(struct brood_loop *loop, struct brood_worker *w, struct brood_http *htt
 static int
 serve(unsigned threads, brood_task_fn *fn)
 {
-	const struct brood_service s = {
-	    .on_request = on_request, .on_start = on_start, .in_tasks = true};
+	static const struct brood_route routes[] = {
+	    {"GET /repeat/{word}", repeat_word}, {"/", on_other}, {NULL, NULL}};
+	const struct brood_service s = {.on_request = on_request,
+	    .data = brood_router_new(routes),
+	    .on_start = on_start,
+	    .in_tasks = true};
+	int code;
 
 	client = fn;
-	return threads > 0 ? brood_serve_threads(&s, threads) : brood_serve(&s);
+	code = threads > 0 ? brood_serve_threads(&s, threads) : brood_serve(&s);
+	brood_router_free(s.data);
+	return code;
 }
 
 static int
-send_request(const char *target)
+send_method(const char *method, const char *target)
 {
 	struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	char text[128];
-	int n = snprintf(
-	    text, sizeof text, "GET %s HTTP/1.1\r\nHost: t\r\nConnection: close\r\n\r\n", target);
+	int n = snprintf(text, sizeof text,
+	    "%s %s HTTP/1.1\r\nHost: t\r\nConnection: close\r\n\r\n", method, target);
 
 	a.sin_port = htons((uint16_t)brood_worker_port(worker));
 	ck_assert_int_eq(brood_connect(fd, (struct sockaddr *)&a, sizeof a), 0);
 	ck_assert_int_eq(brood_write(fd, text, (size_t)n), n);
 	return fd;
+}
+
+static int
+send_request(const char *target)
+{
+	return send_method("GET", target);
 }
 
 /* Reads until part has arrived. */
@@ -373,6 +407,26 @@ START_TEST(a_connection_is_served_on_a_number_that_was_closed_plainly)
 }
 END_TEST
 
+static int
+leave_endless_streams(void *arg)
+{
+	(void)arg;
+	for (int i = 0; i < 2; i++) {
+		stream_result = 0;
+		expect_and_close(send_method(i == 0 ? "GET" : "HEAD", "/repeat/a%20b"),
+		    i == 0 ? "a b" : " 200 ");
+		while (stream_result == 0)
+			ck_assert_int_eq(brood_sleep(10), 0);
+	}
+	return 0;
+}
+
+START_TEST(an_endless_stream_on_a_route_ends_with_its_client)
+{
+	ck_assert_int_eq(serve((unsigned)_i, leave_endless_streams), 0);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -383,6 +437,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_half_closed_client_gets_the_whole_stream);
 	tcase_add_loop_test(tc, handlers_fit_their_stacks, 0, 2);
 	tcase_add_test(tc, a_connection_is_served_on_a_number_that_was_closed_plainly);
+	tcase_add_loop_test(tc, an_endless_stream_on_a_route_ends_with_its_client, 0, 3);
 	tcase_add_test(tc, a_drain_waits_for_tasks);
 	tcase_add_test(tc, a_spinning_handler_does_not_prevent_the_exit);
 }

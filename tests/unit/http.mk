@@ -6,7 +6,8 @@ http_checks = \
 	tests/unit/check_http \
 	tests/unit/check_http_life \
 	tests/unit/check_http_stream \
-	tests/unit/check_http_writer
+	tests/unit/check_http_writer \
+	tests/unit/check_router
 tests_unit_check_fetch_SOURCES = tests/unit/check_fetch.c $(httpbed) $(test_ports)
 tests_unit_check_fetch_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_fetch_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
@@ -22,6 +23,9 @@ tests_unit_check_http_stream_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
 tests_unit_check_http_writer_SOURCES = tests/unit/check_http_writer.c $(httpbed)
 tests_unit_check_http_writer_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_http_writer_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
+tests_unit_check_router_SOURCES = tests/unit/check_router.c $(httpbed)
+tests_unit_check_router_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
+tests_unit_check_router_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
 if HAVE_LLHTTP
 check_PROGRAMS += $(http_checks)
 UNIT_TESTS += $(http_checks)

@@ -9,6 +9,7 @@
 #include "lib/util/mem.h"
 #include "http/conn.h"
 #include "http/server.h"
+#include "http/url.h"
 
 #define SPARES_MAX 64
 #define EXTRA_KEPT 2048
@@ -29,6 +30,7 @@ request_take(struct brood_http *http)
 	}
 	parse_start(&r->parse, &http->limits);
 	r->conn = NULL;
+	r->pattern = "";
 	r->extra_len = 0;
 	r->room = r->body = (struct waiter){0};
 	r->body_noted = 0;
@@ -153,54 +155,14 @@ brood_request_is_gone(const struct brood_request *r)
 
 /* --- the query ------------------------------------------------------------------------------- */
 
-static int
-hex(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-/* The next byte of a query's name or value. A '%' that is no escape stands for itself. */
-static char
-decode(const char **at, const char *end)
-{
-	const char *s = *at;
-
-	*at = s + 1;
-	if (*s == '+')
-		return ' ';
-	if (*s != '%' || end - s < 3 || hex(s[1]) < 0 || hex(s[2]) < 0)
-		return *s;
-	*at = s + 3;
-	return (char)(hex(s[1]) << 4 | hex(s[2]));
-}
-
 static bool
 is_named(const char *at, const char *end, const char *name)
 {
 	while (at < end && *name != '\0') {
-		if (decode(&at, end) != *name++)
+		if (url_decode_next(&at, end, true) != *name++)
 			return false;
 	}
 	return at == end && *name == '\0';
-}
-
-static int
-copy_decoded(const char *at, const char *end, char *buf, size_t size)
-{
-	size_t n = 0;
-
-	while (at < end) {
-		if (n + 1 >= size)
-			return -ENOSPC;
-		buf[n++] = decode(&at, end);
-	}
-	if (size == 0)
-		return -ENOSPC;
-	buf[n] = '\0';
-	return (int)n;
 }
 
 int
@@ -216,7 +178,7 @@ brood_request_query(const struct brood_request *r, const char *name, char *buf, 
 			end++;
 		equals = memchr(begin, '=', (size_t)(end - begin));
 		if (begin < end && is_named(begin, equals != NULL ? equals : end, name))
-			return copy_decoded(equals != NULL ? equals + 1 : end, end, buf, size);
+			return url_decode(equals != NULL ? equals + 1 : end, end, true, buf, size);
 		at = end;
 	}
 	return -ENOENT;

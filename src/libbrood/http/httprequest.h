@@ -26,6 +26,7 @@ struct brood_request {
 	struct brood_http *http;
 	struct conn *conn;
 	struct brood_request *next; /* spare */
+	const char *pattern; /* the path of the route that matched, or "" */
 	char *extra; /* header lines of the answer, whole */
 	size_t extra_len, extra_cap;
 	struct waiter room; /* to write the answer */

@@ -65,3 +65,27 @@ url_parse(const char *text, struct url *ret)
 	ret->target_len = strcspn(ret->target, "#");
 	return parse_authority(ret->authority, ret->authority_len, ret);
 }
+
+const char *
+url_path(const char *target)
+{
+	const char *at = *target != '/' ? strstr(target, "://") : NULL;
+
+	if (at == NULL)
+		return *target == '/' ? target : "//";
+	at += 3 + strcspn(at + 3, "/?#");
+	return *at == '/' ? at : "/";
+}
+
+int
+url_decode(const char *at, const char *end, bool is_query, char *buf, size_t size)
+{
+	size_t n = 0;
+
+	while (at < end && n + 1 < size)
+		buf[n++] = url_decode_next(&at, end, is_query);
+	if (at < end || size == 0)
+		return -ENOSPC;
+	buf[n] = '\0';
+	return (int)n;
+}

@@ -4,6 +4,7 @@
 #ifndef BROOD_HTTP_URL_H
 #define BROOD_HTTP_URL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #define URL_HOST_MAX 255
@@ -20,5 +21,33 @@ struct url {
 
 /* Returns 0; -EPROTONOSUPPORT for https; or -EINVAL for what is no such address. */
 int url_parse(const char *text, struct url *ret);
+/* Returns the path and query of a request target. "*" yields "//", which only a catch-all route matches. */
+const char *url_path(const char *target);
+/* Decodes percent escapes into buf, and terminates it. Returns their number, or -ENOSPC. */
+int url_decode(const char *at, const char *end, bool is_query, char *buf, size_t size);
+
+static inline int
+url_hex_value(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	c |= 0x20;
+	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+/* Decodes one byte and advances *at. A stray '%' stands for itself, and in a query '+' for a space. */
+static inline char
+url_decode_next(const char **at, const char *end, bool is_query)
+{
+	const char *s = *at;
+
+	*at = s + 1;
+	if (*s == '+' && is_query)
+		return ' ';
+	if (*s != '%' || end - s < 3 || url_hex_value(s[1]) < 0 || url_hex_value(s[2]) < 0)
+		return *s;
+	*at = s + 3;
+	return (char)(url_hex_value(s[1]) << 4 | url_hex_value(s[2]));
+}
 
 #endif
