@@ -47,6 +47,7 @@ END
 	"$(find "$T/root" -name broodd)" -t -c "$T/moved.conf"
 	[ "$("$(find "$T/root" -name pm2 -type l)" jlist)" = '[]' ]
 	[ -n "$(find "$T/root" -path '*/examples/libbrood/postgres/query.c')" ]
+	[ -n "$(find "$T/root" -path '*/examples/libbrood/notes/Makefile')" ]
 	# A build without llhttp lacks this program.
 	find "$T/root" -name brood-httpd -delete
 	printf '%s\n' '[http]' "listen = 127.0.0.2:$PORT" >> "$T/moved.conf"

@@ -54,6 +54,7 @@ short_plain_system_tests = \
 	tests/system/183-attach.bats
 long_system_tests = \
 	tests/system/125-peak.bats \
+	tests/system/153-notes.bats \
 	tests/system/100-listeners.bats \
 	tests/system/140-dispatch.bats \
 	tests/system/213-transparent.bats \
