@@ -418,6 +418,109 @@ START_TEST(a_descriptor_is_taken_also_when_it_cannot_be_served)
 }
 END_TEST
 
+/* --- new connections ------------------------------------------------------------------------- */
+
+#define LAST_GET "GET /hello HTTP/1.1\r\n" H "Connection: close\r\n\r\n"
+
+/* Returns the client's end of a connection. *ret_copy is the server's, as a forked child would have it. */
+static int
+connect_with_copy(struct bed *b, const char *request, int *ret_copy)
+{
+	int fds[2];
+
+	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	*ret_copy = dup(fds[0]);
+	bed_say(b, fds[1], request);
+	ck_assert_int_eq(brood_http_serve(b->http, fds[0]), 0);
+	return fds[1];
+}
+
+/* libuv would make the socket nonblocking. */
+START_TEST(one_request_needs_no_handle)
+{
+	struct bed b;
+	int fd, copy;
+
+	bed_open(&b, NULL);
+	fd = connect_with_copy(&b, _i == 0 ? LAST_GET : "", &copy);
+	bed_say(&b, fd, _i == 0 ? "" : LAST_GET);
+	expect_end(&b, fd, "200 ");
+	ck_assert_int_eq(fcntl(copy, F_GETFL) & O_NONBLOCK, 0);
+	ck_assert(!uv_loop_alive(brood_uv(b.loop)));
+	(void)close(copy);
+	bed_close(&b);
+}
+END_TEST
+
+START_TEST(a_silent_connection_is_forgotten_although_a_child_has_its_socket)
+{
+	struct bed b;
+	int fd, copy;
+
+	bed_open(&b, &(struct brood_http_options){.header_ms = 1});
+	fd = connect_with_copy(&b, "", &copy);
+	ck_assert(uv_loop_alive(brood_uv(b.loop)));
+	BED_UNTIL(&b, b.n_closed == 1);
+	bed_say(&b, fd, LAST_GET);
+	turn_for(&b, 0.02);
+	ck_assert_uint_eq(b.n_handled, 0);
+	ck_assert(!uv_loop_alive(brood_uv(b.loop)));
+	(void)close(copy);
+	(void)close(fd);
+	bed_close(&b);
+}
+END_TEST
+
+static void
+free_server_and_respond(struct brood_request *r, void *bed)
+{
+	struct bed *b = bed;
+
+	b->n_handled++;
+	brood_http_free(b->http);
+	b->http = NULL;
+	(void)brood_respond(r, 200, NULL, NULL, 0);
+}
+
+START_TEST(a_handler_may_close_connections_that_arrived_with_its_own)
+{
+	struct bed b;
+	int fds[3];
+
+	bed_open(&b, &(struct brood_http_options){.on_request = free_server_and_respond});
+	for (int i = 0; i < 3; i++)
+		fds[i] = bed_connect(&b);
+	bed_say(&b, fds[0], LAST_GET);
+	bed_say(&b, fds[1], LAST_GET);
+	BED_UNTIL(&b, b.n_closed == 3);
+	ck_assert_uint_eq(b.n_handled, 1);
+	for (int i = 0; i < 3; i++)
+		(void)close(fds[i]);
+	bed_close(&b);
+}
+END_TEST
+
+static int
+wait_for_ever(void *chan)
+{
+	void *value;
+
+	return brood_chan_recv(chan, &value);
+}
+
+START_TEST(a_server_without_connections_hides_no_deadlock)
+{
+	struct brood_chan *chan = brood_chan_new(0);
+	struct bed b;
+
+	bed_open(&b, NULL);
+	(void)brood_main(b.loop, wait_for_ever, chan);
+	ck_assert_int_eq(brood_run(b.loop), 1);
+	bed_close(&b);
+	brood_chan_free(chan);
+}
+END_TEST
+
 /* --- drain ----------------------------------------------------------------------------------- */
 
 START_TEST(a_drain_without_connections_is_done_at_once)
@@ -1041,6 +1144,10 @@ main(void)
 	int failed;
 
 	suite_add_tcase(s, tc);
+	tcase_add_loop_test(tc, one_request_needs_no_handle, 0, 2);
+	tcase_add_test(tc, a_silent_connection_is_forgotten_although_a_child_has_its_socket);
+	tcase_add_test(tc, a_handler_may_close_connections_that_arrived_with_its_own);
+	tcase_add_test(tc, a_server_without_connections_hides_no_deadlock);
 	tcase_add_test(tc, who_is_too_slow_is_told_so);
 	tcase_add_test(tc, a_request_gets_its_time_once_however_it_comes);
 	tcase_add_test(tc, a_body_that_keeps_coming_is_not_late);

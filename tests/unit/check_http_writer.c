@@ -33,7 +33,8 @@ write_rows(struct brood_request *r, void *arg)
 {
 	(void)arg;
 	writer.result = 0;
-	while (writer.n_written != writer.n_rows && !(writer.stops_after_turn && writer.has_turned)) {
+	while (
+	    writer.n_written != writer.n_rows && !(writer.stops_after_turn && writer.has_turned)) {
 		(void)usleep(2000);
 		writer.result = brood_respond_write(r, "row\n", 4);
 		if (writer.result < 0)

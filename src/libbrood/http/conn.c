@@ -183,8 +183,8 @@ set_state(struct conn *c, enum conn_state to)
 		set_due(c, state_timeout_ms(c));
 }
 
-/* Prepares a connection that outlives its first read. One that ends there is spared these system
- * calls: closing sends what Nagle's algorithm would hold back. Returns 0 or a negative errno. */
+/* Prepares a connection that outlives its first read. Other connections skip these system
+ * calls, since closing flushes what Nagle's algorithm has held back. Returns 0 or a negative errno. */
 static int
 open_poll(struct conn *c)
 {
@@ -192,6 +192,7 @@ open_poll(struct conn *c)
 
 	if (c->has_poll)
 		return 0;
+	lobby_remove(c, false);
 	r = loop_poll_init(c->http->loop, &c->poll, c->fd);
 	if (r < 0)
 		return r;
@@ -303,6 +304,8 @@ drop_what_it_holds(struct conn *c)
 void
 conn_close(struct conn *c)
 {
+	bool has_lobby_pin = c->is_waiting;
+
 	if (c->state == CONN_CLOSING)
 		return;
 	set_state(c, CONN_CLOSING);
@@ -311,6 +314,7 @@ conn_close(struct conn *c)
 	if (c->next != NULL)
 		c->next->prev_next = c->prev_next;
 	drop_what_it_holds(c);
+	lobby_remove(c, true);
 	if (c->has_poll)
 		uv_close((uv_handle_t *)&c->poll, on_closed);
 	if (c->fd >= 0)
@@ -324,6 +328,8 @@ conn_close(struct conn *c)
 		waiter_tell(&c->request->body, c->request);
 	if (c->request != NULL)
 		request_cancel_task(c->request);
+	if (has_lobby_pin)
+		unpin(c);
 }
 
 /* shutdown(2) sends what out_flush_last() has held back. close(2) would discard it if the client had
@@ -1043,6 +1049,18 @@ conn_drain(struct conn *c)
 
 /* --- the beginning --------------------------------------------------------------------------- */
 
+void
+conn_read_first(struct conn *c)
+{
+	if (c->state != CONN_CLOSING)
+		read_some(c);
+	if (c->state != CONN_CLOSING && !c->has_poll && lobby_add(c))
+		return;
+	if (c->state != CONN_CLOSING)
+		set_poll(c);
+	unpin(c);
+}
+
 int
 conn_open(struct brood_http *http, int fd)
 {
@@ -1059,13 +1077,9 @@ conn_open(struct brood_http *http, int fd)
 	if (getpeername(fd, (struct sockaddr *)&c->peer, &peer_len) < 0)
 		r = open_poll(c);
 	set_due(c, state_timeout_ms(c));
-	/* Often the request is there already. */
-	if (r == 0)
-		read_some(c);
-	else
+	if (r < 0)
 		conn_close(c);
-	if (c->state != CONN_CLOSING)
-		set_poll(c);
-	unpin(c);
+	/* Often the request is there already. */
+	conn_read_first(c);
 	return r;
 }

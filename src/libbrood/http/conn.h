@@ -92,8 +92,9 @@ struct conn {
 	uint8_t state; /* enum conn_state */
 	uint8_t end; /* enum conn_end */
 	uint8_t mask; /* what is polled for */
-	uint8_t pins; /* conn_new()'s, the handle's, the request's that was handed out */
+	uint8_t pins; /* its first reader's, the handle's, the request's that was handed out */
 	bool has_poll; /* the handle is initialized */
+	bool is_in_lobby, is_waiting; /* the latter until the lobby has reported it */
 	bool has_moved; /* another connection has its socket */
 	bool is_consuming; /* its requests are being taken from what was read */
 	bool has_more; /* then: bytes of a further request were read already */
@@ -107,9 +108,11 @@ struct conn {
 
 /* Takes the descriptor over, also on failure, which counts as a close. Returns 0 or a negative errno. */
 int conn_open(struct brood_http *http, int fd);
+/* Reads from a connection that has no handle yet, and drops the caller's pin. */
+void conn_read_first(struct conn *c);
 /* The server has begun to drain. */
 void conn_drain(struct conn *c);
-/* Ends it now, whatever it is doing. */
+/* Ends it now, whatever it is doing. If it is waiting in the lobby, c is freed at once. */
 void conn_close(struct conn *c);
 void conn_on_due(struct wheel_node *node);
 /* Goes on with bytes that were read earlier: one connection's, after another's. */

@@ -53,7 +53,7 @@ struct brood_request *request_take(struct brood_http *http);
 void request_put(struct brood_request *r);
 void request_free(struct brood_request *r);
 
-/* Whether r is a HEAD request whose response has begun without a declared length. */
+/* True if r is a HEAD request whose response has begun without a declared length. */
 bool request_is_open_ended_head(const struct brood_request *r);
 /* The client has left: cancels the task that handles r, if one does. */
 void request_cancel_task(struct brood_request *r);

@@ -20,7 +20,7 @@
 #define TYPE_MAX    1024
 /* Status line, Date, Content-Length or Transfer-Encoding, Connection, the names of headers. */
 #define HEAD_MAX 512
-/* A writer yields after so many pieces and so much time. For on_room that means -EAGAIN, which a program
+/* A writer yields once it exceeds both limits. For on_room that means -EAGAIN, which a program
  * may take for a slow client, so its slice is longer. */
 #define SLICE_PIECES     16
 #define TASK_SLICE_MS    2

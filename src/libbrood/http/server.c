@@ -77,6 +77,7 @@ brood_http_new(struct brood_loop *loop, const struct brood_http_options *o)
 	http->resume.data = http;
 	http->resume.idle_cb = on_resume;
 	http->pins = 3;
+	lobby_open(http);
 	return http;
 }
 
@@ -135,6 +136,7 @@ brood_http_free(struct brood_http *http)
 		http->spares = r->next;
 		request_free(r);
 	}
+	lobby_close(http);
 	wheel_close(&http->wheel, on_wheel_closed);
 	uv_close((uv_handle_t *)&http->resume, on_resume_closed);
 	server_unpin(http);

@@ -13,6 +13,7 @@
 
 #include "brood.h"
 #include "http/httpparse.h"
+#include "http/lobby.h"
 #include "http/wheel.h"
 #include "runtime/phases.h"
 
@@ -42,13 +43,14 @@ struct brood_http {
 	bool (*streams)(const struct brood_request *r, void *arg); /* NULL: no request does */
 	void *streams_arg;
 	struct wheel wheel;
+	struct lobby lobby;
 	uv_idle_t resume; /* runs while there are rests */
 	struct rest *rests; /* bytes whose turn has come again */
 	struct conn *conns;
 	unsigned n_conns;
 	struct brood_request *spares;
 	unsigned n_spares;
-	unsigned pins; /* the owner's, two handles', each connection's */
+	unsigned pins; /* the owner's, its handles', each connection's */
 	bool is_draining, is_drained, is_freed;
 	bool has_told_unanswered; /* a request that the program has forgotten: said once */
 	time_t date_s;

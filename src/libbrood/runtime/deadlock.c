@@ -46,7 +46,8 @@ check_handle(uv_handle_t *handle, void *arg)
 	                  (char *)handle >= (char *)loop && (char *)handle < (char *)(loop + 1);
 
 	if (uv_is_active(handle) && !is_builtin && !offload_is_idle_handle(loop, handle) &&
-	    !watch_is_idle_handle(handle))
+	    !watch_is_idle_handle(handle) &&
+	    (loop->is_idle_handle == NULL || !loop->is_idle_handle(handle)))
 		*can_wake = true;
 }
 

@@ -90,6 +90,7 @@ struct brood_loop {
 	struct brood_sched *sched; /* NULL: one thread runs the loop */
 	struct brood_sched *handlers; /* runs the requests that this loop accepts, or NULL */
 	bool counts_errors; /* it serves HTTP */
+	bool (*is_idle_handle)(const uv_handle_t *h); /* HTTP's, which cannot wake a task; may be NULL */
 	uint64_t n_errors; /* 5xx responses */
 	uv_timer_t deadlock_timer;
 	int deadlock_delay_ms;
