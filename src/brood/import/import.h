@@ -90,7 +90,7 @@ int import_supervisord(struct import *im, const char *text, size_t len, struct e
  * reads them itself. Also another negative errno: one that is the only one cannot be read. */
 int import_systemd(struct import *im, const struct words *files, struct err *e);
 
-/* Returns the absolute path of PM2's directory (mem_free()), or NULL without memory. pm2_home and home are the
+/* Returns PM2's home as an absolute path (mem_free()), or NULL without memory. pm2_home and home are the
  * variables PM2_HOME and HOME, or NULL; a relative pm2_home starts at directory. */
 char *import_pm2_home(const char *pm2_home, const char *home, const char *directory);
 
