@@ -17,6 +17,7 @@
 #include "run_suite.h"
 #include "lib/reuseport/ebpf.h"
 #include "lib/reuseport/queue.h"
+#include "lib/util/clock.h"
 #include "sys_support.h"
 #include "skip.h"
 
@@ -144,6 +145,62 @@ START_TEST(a_stalled_queue_ticks_slowly_and_hides_no_other)
 	ck_assert_int_eq(fake_loop_told_len(&f, 2, 0), 1);
 	for (int i = 0; i < 2; i++)
 		ck_assert_int_eq(close(clients[i]), 0);
+}
+END_TEST
+
+/* At a peak every worker is briefly stalled, and a long stall_after has the same effect. */
+START_TEST(a_busy_queue_ticks_slowly_and_hides_no_other)
+{
+	uint64_t began_us;
+	int clients[2];
+	unsigned looks;
+
+	f.conf.stall_after_ms = _i == 0 ? 3 : 1000;
+	be(2, _i == 0 ? WORKER_STALLED : WORKER_READY);
+	clients[0] = fake_loop_connect(&f, 2, 0);
+	ck_assert(comes_to(2, 0, 1));
+	looks = f.looks;
+	began_us = clock_now_us();
+	fake_loop_pass(&f, 300);
+	/* A few while the period grows, then one each 16 ms. */
+	ck_assert_uint_le(f.looks - looks, 10 + (clock_now_us() - began_us) / 16000);
+	clients[1] = fake_loop_connect(&f, 0, 0);
+	ck_assert(comes_to(0, 0, 1));
+	ck_assert_int_eq(close(fake_loop_accept(&f, 2, 0)), 0);
+	ck_assert(comes_to(2, 0, 0));
+	for (int i = 0; i < 2; i++)
+		ck_assert_int_eq(close(clients[i]), 0);
+}
+END_TEST
+
+static bool
+can_wait(struct backlog *o)
+{
+	bool takes;
+
+	ck_assert(backlog_settle(o, launches_of(f.l.launches, "web"), &f.app));
+	(void)backlog_look(o, &takes);
+	return backlog_can_wait(o);
+}
+
+START_TEST(a_queue_that_may_stall_its_worker_cannot_wait)
+{
+	int client = fake_loop_connect(&f, 0, 0);
+	struct backlog o;
+
+	f.conf.stall_after_ms = 3;
+	ck_assert_int_eq(backlog_init(&o), 0);
+	ck_assert(!can_wait(&o));
+	f.workers[0].state = WORKER_STALLED;
+	ck_assert(can_wait(&o));
+	f.workers[0].state = WORKER_DRAINING;
+	ck_assert(!can_wait(&o));
+	/* The only worker has nobody to be bypassed for. */
+	for (unsigned i = 0; i < FAKE_SLOTS; i++)
+		f.workers[i].state = i == 0 ? WORKER_READY : WORKER_DEAD;
+	ck_assert(can_wait(&o));
+	backlog_done(&o);
+	ck_assert_int_eq(close(client), 0);
 }
 END_TEST
 
@@ -449,6 +506,8 @@ add_tests(TCase *tcase)
 	tcase_add_test(tcase, what_waits_is_told_until_it_is_gone);
 	tcase_add_test(tcase, a_twin_that_nobody_holds_is_watched);
 	tcase_add_test(tcase, a_stalled_queue_ticks_slowly_and_hides_no_other);
+	tcase_add_loop_test(tcase, a_busy_queue_ticks_slowly_and_hides_no_other, 0, 2);
+	tcase_add_test(tcase, a_queue_that_may_stall_its_worker_cannot_wait);
 	tcase_add_test(tcase, on_the_ring_the_tick_is_slow);
 	tcase_add_test(tcase, a_parked_slot_is_told_of_while_it_holds_something);
 	tcase_add_test(tcase, neither_core_nor_status_counts_our_own_connections);

@@ -6,8 +6,8 @@
  *
  * Some queues hold connections that must not wake the loop again and again: the queue of a stalled
  * worker, which may stay full for hours; the queue of a worker that starts or leaves; any queue
- * from which nobody accepts. Their sockets stay in the set with event mask 0, and each look reads
- * their queues itself.
+ * that the last look found occupied. Their sockets stay in the set with event mask 0, and each look
+ * reads their queues itself.
  *
  * The kernel does not count accepts. A queue has moved if it is shorter than before, or if it has gained a
  * client without growing. A second, edge-triggered set reports those arrivals.
@@ -26,6 +26,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/progress.h"
 #include "broodd/launch/prepared.h"
 #include "lib/reuseport/queue.h"
 
@@ -35,6 +36,8 @@ enum {
 	SEAT_TARGET = 2, /* new connections are steered to it */
 	SEAT_TAKES =
 	    4, /* its worker accepts from this seat alone, and is at most briefly stalled */
+	SEAT_SERVED = 8, /* like SEAT_TAKES, but the stall may be long */
+	SEAT_TIMED = 16, /* a client that waits here soon makes its worker count as stalled */
 };
 
 int
@@ -222,8 +225,10 @@ mark(struct backlog *o, const struct worker *w)
 	if (w->state < WORKER_STARTING || w->state > WORKER_STOPPING || at >= 2 * o->slots_len)
 		return;
 	o->seats[at].is |= SEAT_HELD;
-	if (worker_serves(w) && !w->has_epollset &&
-	    (w->state == WORKER_READY || !w->serving.stall_logged)) {
+	if (!worker_serves(w) || w->has_epollset)
+		return;
+	o->seats[at].is |= SEAT_SERVED | (progress_may_stall_soon(w) ? SEAT_TIMED : 0);
+	if (w->state == WORKER_READY || !w->serving.stall_logged) {
 		o->seats[at].is |= SEAT_TAKES;
 		o->any_takes = true;
 	}
@@ -268,23 +273,11 @@ somebody_serves(const struct app *a)
 }
 
 static bool
-is_taken_alone(const struct backlog *o, const struct look *x)
-{
-	uint8_t is = seat_of(o, x)->is;
-
-	return (is & SEAT_TARGET) && (is & SEAT_TAKES);
-}
-
-static bool
 shall_wake(const struct backlog *o, const struct look *x)
 {
 	uint8_t is = seat_of(o, x)->is;
 
-	if (x->hung)
-		return false;
-	if (is_taken_alone(o, x))
-		return true;
-	return x->len == 0 && (!o->steered || (is & SEAT_TARGET) || !(is & SEAT_HELD));
+	return !x->hung && x->len == 0 && (!o->steered || (is & SEAT_TARGET) || !(is & SEAT_HELD));
 }
 
 void
@@ -412,6 +405,7 @@ sample_socket(struct backlog *o, struct look *x)
 	x->len = 0;
 	if (x->ready || !x->wakes)
 		ask_socket(o, x);
+	o->changes += (x->len > expected ? x->len - expected : expected - x->len) + x->has_arrival;
 	x->ready = x->has_arrival = false;
 	s->len += x->len;
 	if (!x->is_first)
@@ -428,7 +422,7 @@ backlog_look(struct backlog *o, bool *ret_takes)
 	*ret_takes = false;
 	take_arrivals(o, true);
 	ask_set(o);
-	o->waiting = 0;
+	o->waiting = o->changes = 0;
 	for (struct seat *s = o->seats; s < o->seats + 2 * o->slots_len; s++) {
 		s->len_before = s->len;
 		s->len = s->elsewhere = s->accepted = 0;
@@ -452,6 +446,15 @@ backlog_look(struct backlog *o, bool *ret_takes)
 			o->slots[i].most = len;
 	}
 	return o->waiting;
+}
+
+bool
+backlog_can_wait(const struct backlog *o)
+{
+	for (const struct seat *s = o->seats; s < o->seats + 2 * o->slots_len; s++)
+		if (s->len > 0 && (s->is & (SEAT_SERVED | SEAT_TIMED)) != SEAT_SERVED)
+			return false;
+	return o->waiting > 0;
 }
 
 size_t

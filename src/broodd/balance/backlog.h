@@ -57,6 +57,7 @@ struct backlog {
 	int epoll_fd;
 	int arrivals_fd; /* the steered sockets again, edge-triggered; never wakes the loop */
 	uint64_t waiting; /* the result of the last backlog_look() */
+	uint64_t changes; /* connections that it found to have joined or left a queue, at least */
 	bool reopen; /* sockets were closed, so the set must be made anew */
 	bool steered;
 	bool any_takes; /* some workers accept from their own socket alone */
@@ -82,6 +83,8 @@ bool backlog_settle(struct backlog *o, const struct launch *launches, const stru
 /* Reads the length of each queue that may hold connections. Returns how many connections wait;
  * *ret_takes is true if some of them wait at a worker that accepts from its own socket alone. */
 uint64_t backlog_look(struct backlog *o, bool *ret_takes);
+/* Returns true if the last look found connections, all at serving workers that are not about to stall. */
+bool backlog_can_wait(const struct backlog *o);
 /* Returns how many of len connections in the queues of the seat are clients', for the status. */
 unsigned backlog_clients(const struct seat *s, unsigned len);
 /* Silences the sockets whose connections the last look has seen and which shall not wake the loop

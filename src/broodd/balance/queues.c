@@ -6,14 +6,17 @@
  *            slot is backing off; or the app has no TCP or UNIX listener
  *     idle   all queues are empty: the loop polls the epoll set, and no timer runs
  *     fast   a tick every 1 ms: connections wait at a worker that accepts from its own socket alone
+ *     busy   like fast, but no stall is about to be detected, as at a traffic peak. The loop polls
+ *            the set, and the tick follows the pace at which the queues change, up to 16 ms
  *     slow   a tick every 20 ms: connections wait at workers that use the shared epoll set, so that
  *            neighbours accept them too, or nobody accepts them. The loop also polls the set if
  *            other workers accept from their own socket alone. After five seconds without any
  *            change (a worker is stopped, or a client left before it was accepted) the tick is
  *            500 ms
  *
- * In fast mode the loop does not poll the set, so that a busy app costs one wake-up a tick and not
- * one a connection.
+ * Most of a tick's cost is the wake-up itself. While clients arrive in quick succession, the app stays
+ * in fast mode, where the loop does not poll the set. It then costs one wake-up a tick and not one a
+ * connection.
  *
  * The tick is a timerfd, because libuv's timers count whole milliseconds and round up each time,
  * and a worker counts as stalled after only three.
@@ -32,11 +35,13 @@
 #include "broodd/balance/balance.h"
 #include "broodd/balance/migrate.h"
 #include "broodd/balance/rescue.h"
+#include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/acceptqueue.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
@@ -45,15 +50,17 @@
 #include "lib/reuseport/queue.h"
 
 #define FAST_US     1000
+#define BUSY_MAX_US 16000
 #define SLOW_US     20000
 #define STILL_US    500000
 /* The first tick after a stall. Handshakes that were under way have ended by then. */
 #define REDISTRIBUTE_US   300
+#define DENSE_US    2000 /* if clients arrive this close together, ticks are cheaper than polling */
 #define STILL_TICKS 250 /* slow ticks without a change, before STILL_US */
-#define EMPTY_TICKS 2 /* ticks with empty queues, before idle mode */
+#define EMPTY_TICKS 2 /* ticks with empty queues, before idle mode; one is enough in light traffic */
 #define HURRY_TICKS 16 /* fast ticks after a change, since a redistribution may follow */
 
-enum mode { MODE_OFF, MODE_IDLE, MODE_FAST, MODE_SLOW };
+enum mode { MODE_OFF, MODE_IDLE, MODE_FAST, MODE_BUSY, MODE_SLOW };
 
 struct app_queues {
 	struct loop *l;
@@ -63,6 +70,10 @@ struct app_queues {
 	uv_poll_t poll; /* polls the epoll set of `look` */
 	int timer_fd;
 	long period_us; /* 0: the timer is off */
+	long busy_us; /* the period in busy mode */
+	long move_us; /* until the next attempt to move a queue; doubles while nothing changes */
+	uint64_t woken_us; /* when the set last woke the loop */
+	uint64_t dense_until_us; /* traffic counts as dense until then */
 	uv_poll_t timer;
 	bool stale;
 	bool is_asleep; /* the app is, so its first client must not wait for a tick */
@@ -139,6 +150,7 @@ app_new(struct loop *l, const char *app)
 	if (!q)
 		return NULL;
 	q->l = l;
+	q->busy_us = FAST_US;
 	snprintf(q->app, sizeof(q->app), "%s", app);
 	q->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
 	if (backlog_init(&q->look) < 0 || q->timer_fd < 0 ||
@@ -182,27 +194,43 @@ has_workers(const struct app_queues *q)
 	return a && a->alive > 0;
 }
 
+static bool
+is_dense(const struct app_queues *q)
+{
+	return clock_now_us() < q->dense_until_us;
+}
+
+/* MODE_FAST and MODE_BUSY both select whichever of the two fits. */
 static void
 set_mode(struct app_queues *q, enum mode mode)
 {
-	bool polls =
-	    mode == MODE_IDLE || (mode == MODE_SLOW && (q->look.any_takes || q->is_asleep));
-	bool is_polled = uv_is_active((uv_handle_t *)&q->poll);
+	const struct app *a = core_find_app(q->l->core, q->app);
+	bool is_active = a && (mode == MODE_FAST || mode == MODE_BUSY);
+	bool is_polled = uv_is_active((uv_handle_t *)&q->poll), polls;
 	long period_us = SLOW_US;
 
-	if (mode == MODE_FAST)
-		period_us = FAST_US;
+	if (is_active)
+		mode = !is_dense(q) && backlog_can_wait(&q->look) ? MODE_BUSY : MODE_FAST;
+	polls = mode == MODE_IDLE || mode == MODE_BUSY ||
+	        (mode == MODE_SLOW && (q->look.any_takes || q->is_asleep));
+	if (is_active)
+		period_us = mode == MODE_FAST ? FAST_US : q->busy_us;
 	else if (mode != MODE_SLOW)
 		period_us = 0;
 	else if (q->still_ticks >= STILL_TICKS)
 		period_us = has_workers(q) ? STILL_US : 0;
 	q->mode = mode;
+	if (mode != MODE_FAST && mode != MODE_OFF)
+		backlog_arm(&q->look);
 	/* Neither call fails, because nobody else polls this descriptor. Either makes a system call, also in vain. */
 	if (polls && !is_polled)
 		(void)uv_poll_start(&q->poll, UV_READABLE, on_poll);
 	else if (!polls && is_polled)
 		(void)uv_poll_stop(&q->poll);
-	if (q->period_us != period_us)
+	/* The core moves a queue at the next tick, and a whole tick is late for the clients. */
+	if (is_active && q->move_us < period_us && queues_can_move(a))
+		set_timer(q, q->move_us, period_us);
+	else if (q->period_us != period_us)
 		set_timer(q, period_us, period_us);
 }
 
@@ -218,6 +246,7 @@ settle(struct app_queues *q)
 	}
 	(void)uv_poll_stop(&q->poll); /* backlog_settle() may replace the set */
 	q->ticks = q->empty_ticks = q->still_ticks = 0;
+	q->move_us = REDISTRIBUTE_US;
 	q->is_asleep = app_is_asleep(a);
 	q->was_stopping = q->is_asleep && (q->was_stopping || a->alive > 0);
 	if (!backlog_settle(&q->look, launches_of(q->l->launches, a->name), a))
@@ -336,28 +365,29 @@ next_mode(struct app_queues *q, uint64_t waiting, bool takes)
 	q->empty_ticks = any ? 0 : q->empty_ticks + 1;
 	q->still_ticks = waiting == q->waiting ? q->still_ticks + 1 : 0;
 	q->waiting = waiting;
-	if (q->empty_ticks >= EMPTY_TICKS)
+	if (q->empty_ticks >= EMPTY_TICKS || (!any && q->look.any_takes && !is_dense(q)))
 		return MODE_IDLE;
 	if (!q->look.any_takes)
 		return MODE_SLOW;
 	return takes || !any || q->ticks < HURRY_TICKS ? MODE_FAST : MODE_SLOW;
 }
 
-/* The core redistributes the queue of a stalled worker at the next tick, and a whole tick is late
- * for the clients. So the next tick comes sooner if a worker was found stalled in this step. */
+/* Aims at one change per tick in busy mode. */
 static void
-hurry(struct app_queues *q)
+adapt_periods(struct app_queues *q, bool is_timed)
 {
-	const struct app *a = core_find_app(q->l->core, q->app);
+	bool was_busy = is_timed && q->mode == MODE_BUSY;
 
-	for (unsigned i = 0; a && q->mode == MODE_FAST && i < a->slots_len; i++) {
-		const struct worker *w = a->slots[i]->current;
-
-		if (w && w->state == WORKER_STALLED && w->since_us == q->l->core->now_us) {
-			set_timer(q, REDISTRIBUTE_US, FAST_US);
-			return;
-		}
-	}
+	if (is_dense(q))
+		q->busy_us = FAST_US;
+	else if (was_busy && q->look.changes > 1 && q->busy_us > FAST_US)
+		q->busy_us /= 2;
+	else if (was_busy && q->look.changes == 0 && q->busy_us < BUSY_MAX_US)
+		q->busy_us *= 2;
+	if (q->look.changes > 0)
+		q->move_us = REDISTRIBUTE_US;
+	else if (q->move_us < BUSY_MAX_US)
+		q->move_us *= 2;
 }
 
 static void
@@ -368,10 +398,8 @@ tell_core(struct app_queues *q)
 
 	ev.queues.items = q->look.samples;
 	ev.queues.len = a ? backlog_samples(&q->look, a->slots_len) : 0;
-	if (ev.queues.len == 0)
-		return;
-	loop_step(q->l, &ev);
-	hurry(q);
+	if (ev.queues.len > 0)
+		loop_step(q->l, &ev);
 }
 
 /* Returns true if the queues of an app that is falling asleep hold no client. A server may connect to
@@ -401,10 +429,9 @@ discard_queued(struct app_queues *q)
 }
 
 static void
-tick(struct app_queues *q)
+tick(struct app_queues *q, bool is_timed)
 {
 	uint64_t waiting;
-	enum mode mode;
 	bool takes, is_own = false;
 
 	if (q->stale)
@@ -418,12 +445,16 @@ tick(struct app_queues *q)
 		if (is_own && !q->was_stopping)
 			discard_queued(q);
 	}
-	mode = next_mode(q, waiting, takes);
-	if (mode != MODE_FAST)
-		backlog_arm(&q->look);
-	set_mode(q, mode);
+	adapt_periods(q, is_timed);
+	q->mode = next_mode(q, waiting, takes);
 	if (!is_own)
-		tell_core(q); /* must be last, because the app may be removed in it */
+		tell_core(q);
+	if (q->mode == MODE_OFF)
+		return; /* the app may have been removed */
+	if (q->stale)
+		settle(q);
+	else
+		set_mode(q, q->mode);
 }
 
 static void
@@ -435,18 +466,22 @@ on_timer(uv_poll_t *timer, int status, int events)
 	(void)status;
 	(void)events;
 	if (read(q->timer_fd, &times, sizeof(times)) == sizeof(times))
-		tick(q);
+		tick(q, true);
 }
 
 static void
 on_poll(uv_poll_t *h, int status, int events)
 {
 	struct app_queues *q = h->data;
+	uint64_t now_us = clock_now_us();
 
 	(void)status;
 	(void)events;
+	if (now_us - q->woken_us < DENSE_US || now_us < q->dense_until_us + DENSE_US)
+		q->dense_until_us = now_us + DENSE_US;
+	q->woken_us = now_us;
 	q->empty_ticks = 0;
-	tick(q);
+	tick(q, false);
 }
 
 /* --- redistributing a queue ----------------------------------------------------------------- */

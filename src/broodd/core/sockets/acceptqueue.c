@@ -122,9 +122,9 @@ may_move(const struct app *a, const struct queue_sample *q)
 }
 
 /*
- * A worker that hung or crashed while draining has left clients that cannot be moved. Replacing the slot's
- * worker gives them a reader, because the next one takes the other seat. After a failed rollout, that
- * could start the rejected code.
+ * A worker that hung or crashed while draining, or did not wait for a slow handshake, has left clients that
+ * cannot be moved. Replacing the slot's worker gives them a reader, because the next one takes the other
+ * seat. After a failed rollout, that could start the rejected code.
  */
 static void
 find_reader(struct slot *s, unsigned seat)
@@ -188,6 +188,21 @@ help_seats(struct app *a, const struct queue_sample *items, size_t len)
 	}
 	if (first && a->core->now_us >= first->serving.steered_us + HANDSHAKE_US)
 		redistribute(a, worker_home(first), first->seat);
+}
+
+bool
+queues_can_move(const struct app *a)
+{
+	enum pace best = pace_best(a);
+
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->state == WORKER_STALLED && w->serving.queue_len > 0 &&
+		    w->generation->moves_queues && pace_of(w) < best)
+			return true;
+	}
+	return false;
 }
 
 /* If no worker serves, and connections fill half of a queue, new clients are held off, so that they try again. */

@@ -7,6 +7,7 @@
 #ifndef BROOD_CORE_ACCEPTQUEUE_H
 #define BROOD_CORE_ACCEPTQUEUE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct app;
@@ -14,5 +15,7 @@ struct queue_sample;
 
 /* EVENT_QUEUES */
 void queues_look(struct app *a, const struct queue_sample *items, size_t len);
+/* Returns true if the next sample may move the queue of a stalled worker. */
+bool queues_can_move(const struct app *a);
 
 #endif

@@ -13,6 +13,7 @@
 #include "lib/util/units.h"
 
 #define TURNS_MISSED 2 /* beyond those of the waiting clients, before a worker is passed over */
+#define SOON_MS      100
 
 uint64_t
 progress_still_us(const struct worker *w)
@@ -35,12 +36,22 @@ reads_seat(const struct worker *w, const struct queue_sample *q)
 }
 
 static bool
-has_other_socket(const struct app *a, const struct queue_sample *q)
+has_other_socket(const struct worker *w)
 {
-	for (unsigned i = 0; i < a->slots_len; i++)
-		if (worker_serves(a->slots[i]->current) && !reads_seat(a->slots[i]->current, q))
+	for (unsigned i = 0; i < w->app->slots_len; i++) {
+		const struct worker *x = w->app->slots[i]->current;
+
+		if (worker_serves(x) && (worker_home(x) != worker_home(w) || x->seat != w->seat))
 			return true;
+	}
 	return false;
+}
+
+bool
+progress_may_stall_soon(const struct worker *w)
+{
+	return w->state == WORKER_READY && w->generation->conf->stall_after_ms < SOON_MS &&
+	       !steer_is_sticky(w->app) && has_other_socket(w);
 }
 
 /* If clients have nowhere else to go, only a long stall matters. */
@@ -52,7 +63,7 @@ detect_stall(struct worker *w, const struct queue_sample *q)
 
 	if (q->len == 0 || steer_is_sticky(w->app) ||
 	    still_ms < w->generation->conf->stall_after_ms ||
-	    (still_ms < CORE_STALL_LONG_MS && !has_other_socket(w->app, q)))
+	    (still_ms < CORE_STALL_LONG_MS && !has_other_socket(w)))
 		return;
 	units_format_age_ms(still_ms, age, sizeof(age));
 	text_format(text, "not accepting connections: %u queued for %s", q->len, age);

@@ -26,6 +26,8 @@ struct worker;
 uint64_t progress_still_us(const struct worker *w);
 /* Returns true if w, which may be NULL, is shown as stalled and does not count as ready. */
 bool progress_is_overdue(const struct worker *w, uint64_t now_us);
+/* Returns true if w would count as stalled within 100 ms if its queue stood still. */
+bool progress_may_stall_soon(const struct worker *w);
 
 /* EVENT_QUEUES, for an app whose workers have queues of their own. */
 void progress_on_queues(struct app *a, const struct queue_sample *items, size_t len);
