@@ -3,7 +3,7 @@
  *
  *   load -p PORT [-H ADDRESS] [-u PATH] [-d SECONDS] [-t TIMEOUT_MS]
  *        [-r NEW_PER_SECOND [-P]] [-k CLIENTS] [-q REQUESTS_PER_SECOND] [-N REQUESTS]
- *        [-b PATH -i MS [-n COUNT]] [-w WORKERS] [-x PID[,PID...]] [-S SOURCES] [-D TARGETS]
+ *        [-b PATH -i MS [-n COUNT]] [-w WORKERS] [-x PID[,PID...]] [-S SOURCES] [-D TARGETS] [-V]
  *   load -T
  *
  * Two kinds of clients side by side: -r opens that many new connections a second, one request
@@ -30,6 +30,8 @@
  * 127.0.0.S, -D over target addresses from ADDRESS on: one pair of addresses has 28,000 ports,
  * and each is taken for a minute after its connection.
  *
+ * -V adds a client that vanishes after its SYN, so that its handshake never ends.
+ *
  * One line of JSON at the end. Failures are told apart:
  *   hard   refused, reset, eof (nothing of the answer came), cut (a part came), garbled, status
  *          (not 200), timeout, local (our own lack of something)
@@ -40,6 +42,7 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <math.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -109,7 +112,7 @@ static struct {
 	struct sockaddr_in to;
 	const char *path, *poison_path;
 	double new_rate, kept_rate;
-	bool poisson;
+	bool poisson, vanishes;
 	unsigned kept, sources, targets, workers, poison_count;
 	uint64_t duration_ns, timeout_ns, limit, poison_ns;
 	long excluded[EXCLUDED_MAX];
@@ -938,6 +941,9 @@ take_timetable(int o, const char *value)
 	case 'P':
 		opt.poisson = true;
 		return true;
+	case 'V':
+		opt.vanishes = true;
+		return true;
 	case 'k':
 		opt.kept = (unsigned)atoi(value);
 		return true;
@@ -960,6 +966,19 @@ take_timetable(int o, const char *value)
 	return false;
 }
 
+/* The socket drops whatever arrives, and stays open until the end, so it neither answers nor resets. */
+static bool
+start_vanishing_client(void)
+{
+	struct sock_filter drop = {.code = BPF_RET | BPF_K};
+	const struct sock_fprog filter = {.len = 1, .filter = &drop};
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+
+	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) == 0 &&
+	       connect(fd, (const struct sockaddr *)&opt.to, sizeof opt.to) < 0 &&
+	       errno == EINPROGRESS;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -971,7 +990,7 @@ main(int argc, char **argv)
 	opt.timeout_ns = 5 * NS_PER_S;
 	opt.kept_rate = 1;
 	opt.targets = opt.poison_count = 1;
-	while ((o = getopt(argc, argv, "p:H:u:d:t:r:Pk:q:N:b:i:n:w:x:S:D:T")) != -1) {
+	while ((o = getopt(argc, argv, "p:H:u:d:t:r:Pk:q:N:b:i:n:w:x:S:D:VT")) != -1) {
 		if (o == 'T')
 			return self_test();
 		if (!take_target(o, optarg) && !take_timetable(o, optarg))
@@ -985,6 +1004,10 @@ main(int argc, char **argv)
 		return 64;
 	}
 	set_up();
+	if (opt.vanishes && !start_vanishing_client()) {
+		perror("load: cannot start the vanishing client");
+		return 1;
+	}
 	started_ns = now_ns();
 	run();
 	print_report();

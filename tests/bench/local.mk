@@ -20,7 +20,7 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/logging tests/bench/node/logging.cjs \
 	tests/bench/waiting.py tests/bench/config.ru \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
-	tests/soak/project.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
+	tests/soak/project.py tests/soak/tls.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
