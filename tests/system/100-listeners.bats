@@ -243,6 +243,21 @@ DEFER = 1"
 	stop_master
 }
 
+@test "R2 a handshake that outlasts the drain is still served" {
+	need ss
+	seat_conf 1 "ready = notify" "NOTIFY = 1
+DEFER = 1"
+	start_master
+	OPEN=()
+	half_open 1
+	retry_until 20 half_open_is 1
+	ctl reload
+	retry_until 30 nobody_leaves
+	half_open_is 1
+	finish_half_open
+	stop_master
+}
+
 @test "R2 a handshake under way outlives its slot" {
 	need ss
 	seat_conf 3 "ready = notify" "NOTIFY = 1

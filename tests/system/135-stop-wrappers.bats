@@ -483,6 +483,46 @@ END
 	[ "$waited_ms" -ge 3000 ]
 }
 
+@test "a drain gives a distant client a second to continue after the server has spoken" {
+	need python3
+	slowlink -- true || skip "this machine allows no network namespace with a TUN device"
+	cat > "$T/greeter.py" << 'END'
+import socket
+listener, clients = socket.socket(fileno=3), []
+listener.setblocking(True)
+while True:
+    clients.append(listener.accept()[0])
+    if clients[-1].recv(100):
+        clients[-1].send(b"continue")
+END
+	cat > "$T/distant.py" << 'END'
+import socket, subprocess, sys, time
+master = subprocess.Popen(["broodd", "-c", sys.argv[1]])
+try:
+    deadline = time.monotonic() + 20
+    while subprocess.run(["brood", "status"], capture_output=True).returncode != 0:
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+    client = socket.create_connection(("10.77.0.2", 8080), timeout=60)
+    client.send(b"hello")
+    assert client.recv(100) == b"continue"
+finally:
+    began = time.monotonic()
+    master.terminate()
+client.recv(1)
+print(int((time.monotonic() - began) * 1000))
+master.wait()
+END
+	write_conf << END
+[app:web]
+command = python3 $T/greeter.py
+workers = 1
+listen = 0.0.0.0:8080
+END
+	waited_ms=$(slowlink -d 20 -j 0 -l 0 -- python3 "$T/distant.py" "$CONF" 2>> "$LOG" 3>&-)
+	[ "$waited_ms" -ge 1000 ]
+}
+
 @test "INT reaches a program below sh -c, which would only wait for it" {
 	sed -i 's/SIGTERM/SIGINT/g' "$T/job.py"
 	printf '#!/bin/sh\nexec sh -c "python3 job.py below; true"\n' > "$T/start"

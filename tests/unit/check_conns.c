@@ -5,6 +5,7 @@
  */
 #include "sys_support.h"
 
+#include <linux/filter.h>
 #include <linux/netlink.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -119,6 +120,29 @@ START_TEST(handshakes_are_seen_until_they_are_over)
 	handshakes_done(&h);
 	ck_assert_int_eq(fd_count_open(), before);
 	fd_close(&fd);
+}
+END_TEST
+
+START_TEST(a_retried_handshake_can_be_skipped)
+{
+	struct sock_filter drop = {.code = BPF_RET | BPF_K};
+	const struct sock_fprog deaf = {.len = 1, .filter = &drop};
+	struct handshakes all = {0}, prompt = {.skips_retried = true};
+	struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	int fd, client, vanished = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+	uint16_t port = open_deferring("127.0.0.1", 0, &fd);
+
+	to.sin_port = htons(port);
+	ck_assert_int_eq(setsockopt(vanished, SOL_SOCKET, SO_ATTACH_FILTER, &deaf, sizeof(deaf)), 0);
+	ck_assert_int_eq(connect(vanished, (struct sockaddr *)&to, sizeof(to)), -1);
+	client = connect_to(NULL, "127.0.0.1", port);
+	wait_until(note(fd, &all) == 0 && all.len == 2);
+	ck_assert_int_eq(note(fd, &prompt), 0);
+	wait_until(left(&prompt) == 1);
+	ck_assert_int_eq(left(&all), 2);
+	handshakes_done(&all);
+	handshakes_done(&prompt);
+	close_fds((int[]){client, vanished, fd}, 3);
 }
 END_TEST
 
@@ -804,6 +828,7 @@ main(void)
 
 	server = client = listener = -1;
 	tcase_add_loop_test(t, handshakes_are_seen_until_they_are_over, 0, (int)KINDS);
+	tcase_add_test(t, a_retried_handshake_can_be_skipped);
 	tcase_add_test(t, handshakes_of_other_listeners_are_not_ours);
 	tcase_add_test(t, many_handshakes_are_followed_to_the_last);
 	tcase_add_test(t, what_has_no_handshakes_says_so);

@@ -194,6 +194,24 @@ START_TEST(leading_out_is_bounded_by_stop_timeout)
 }
 END_TEST
 
+START_TEST(a_drain_that_times_out_logs_what_it_was_waiting_for)
+{
+	static const char *const reasons[] = {"clients to send requests", "still in flight"};
+
+	app_is_up(1);
+	configure(1, 1);
+	spawned(2);
+	probed(2, PROBE_ACCEPT, true);
+	simple(EVENT_EMPTIED, 1);
+	take(&(struct event){.kind = EVENT_QUIET, .worker = 1, .quiet.wait = WAIT_FOR_CLIENT});
+	if (_i == 1)
+		take(&(struct event){.kind = EVENT_QUIET, .worker = 1, .quiet.wait = WAIT_FOR_WORKER});
+	ck_assert_int_eq(core_find_worker(core, 1)->step, LEAVE_QUIET);
+	later(3 * SEC);
+	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, reasons[_i]));
+}
+END_TEST
+
 START_TEST(drain_self_needs_no_quiet)
 {
 	conf.drain = DRAIN_SELF;
@@ -1189,6 +1207,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, einhorns_programs_that_acknowledge_are_waited_for);
 	tcase_add_test(t, replacement_is_tried_on_the_twin_and_gets_everything_at_one_instant);
 	tcase_add_test(t, leading_out_is_bounded_by_stop_timeout);
+	tcase_add_loop_test(t, a_drain_that_times_out_logs_what_it_was_waiting_for, 0, 2);
 	tcase_add_test(t, drain_self_needs_no_quiet);
 	tcase_add_test(t, dead_worker_is_followed_by_one_on_the_same_seat);
 	tcase_add_test(t, worker_that_dies_while_its_replacement_boots_has_a_successor_on_its_seat);

@@ -3,6 +3,8 @@
  * on real sockets, with the test as the worker.
  */
 #include <check.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -22,6 +24,7 @@ static void
 set_up(void)
 {
 	fake_loop_init(&f, "127.0.0.1");
+	f.conf.stop_timeout_ms = 3600 * 1000;
 	f.workers[1].state = WORKER_DRAINING;
 	fake_loop_steer(&f, 1, false);
 }
@@ -128,6 +131,43 @@ START_TEST(a_shared_socket_is_not_waited_for)
 }
 END_TEST
 
+/* With TCP_DEFER_ACCEPT, the handshake stays unfinished until the client sends something. */
+static int
+begin_handshake(void)
+{
+	int seconds = 3600;
+
+	ck_assert_int_eq(setsockopt(fake_loop_fd(&f, 1, 0), IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds,
+	                     sizeof(seconds)),
+	    0);
+	return fake_loop_connect_client(&f, 1, 0);
+}
+
+START_TEST(an_unfinished_handshake_holds_it_for_four_seconds)
+{
+	uint64_t began_us = clock_now_us();
+	int client = begin_handshake();
+
+	watch_worker(1, WATCH_EMPTY);
+	comes_out(1, EVENT_EMPTIED);
+	ck_assert_uint_ge(clock_now_us() - began_us, 4000 * 1000);
+	ck_assert(f.last.emptied.leaves_handshakes);
+	ck_assert_int_eq(close(client), 0);
+}
+END_TEST
+
+START_TEST(a_socket_that_stays_in_service_awaits_no_handshake)
+{
+	int client = begin_handshake();
+
+	fake_loop_steer(&f, 1, true);
+	watch_worker(1, WATCH_EMPTY);
+	comes_out(1, EVENT_EMPTIED);
+	ck_assert(!f.last.emptied.leaves_handshakes);
+	ck_assert_int_eq(close(client), 0);
+}
+END_TEST
+
 /* What it was connected for may be on its way still. */
 START_TEST(a_fresh_connection_holds_it_for_a_while)
 {
@@ -135,7 +175,12 @@ START_TEST(a_fresh_connection_holds_it_for_a_while)
 	int client = fake_loop_connect(&f, 1, 0), taken = fake_loop_accept(&f, 1, 0);
 
 	watch_worker(1, WATCH_QUIET);
-	comes_out(1, EVENT_QUIET);
+	while (f.procs[1]->balance->watch) {
+		f.events = 0;
+		ck_assert(fake_loop_run(&f, is_told, FAKE_LONG_MS));
+	}
+	ck_assert_int_eq(f.last.kind, EVENT_QUIET);
+	ck_assert_int_eq(f.last.quiet.wait, WAIT_OVER);
 	ck_assert(!f.last.quiet.unknown);
 	/* Twice the least time after which the kernel sends again, but for its 4 ms steps. */
 	ck_assert_uint_ge(clock_now_us() - began_us, (2 * 200 - 10) * 1000);
@@ -202,12 +247,15 @@ END_TEST
 static void
 add_tests(TCase *tcase)
 {
+	tcase_set_timeout(tcase, 300);
 	tcase_add_test(tcase, an_empty_seat_is_empty_for_a_while);
 	tcase_add_test(tcase, what_waits_at_its_seat_holds_it);
 	tcase_add_test(tcase, those_at_its_twin_do_not);
 	tcase_add_test(tcase, our_own_connections_do_not);
 	tcase_add_test(tcase, no_more_is_no_more);
 	tcase_add_test(tcase, a_shared_socket_is_not_waited_for);
+	tcase_add_test(tcase, an_unfinished_handshake_holds_it_for_four_seconds);
+	tcase_add_test(tcase, a_socket_that_stays_in_service_awaits_no_handshake);
 	tcase_add_test(tcase, a_fresh_connection_holds_it_for_a_while);
 	tcase_add_test(tcase, a_request_inside_holds_it);
 	tcase_add_test(tcase, an_idle_connection_is_closed);

@@ -5,7 +5,7 @@
  * An accept queue counts as empty when new connections are steered elsewhere, the queue has been
  * empty for a while, and the handshakes that were under way at that moment are over. The last
  * packet of such a handshake still arrives at this seat, one round trip later. (On loopback that is
- * too short to notice.)
+ * too short to notice.) A client that has vanished never sends that packet, so the wait is bounded.
  *
  * The kernel does not tell to which seat a handshake belongs, so the master waits for those of
  * other seats as well, which only takes longer. To list them takes milliseconds if there are many
@@ -27,8 +27,10 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
+#include "broodd/core/life/leave.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
+#include "broodd/core/sockets/steeringset.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
@@ -43,6 +45,8 @@
 #define EMPTY_FIRST_MS 2 /* STEERED_US, and timers may fire up to 1 ms early */
 #define EMPTY_LOOK_MS  2
 #define EMPTY_FOR_US   (10 * 1000)
+#define HANDSHAKES_MS  4000 /* enough for two lost packets */
+#define DISTANT_MS     1000 /* for a TLS handshake, or the body that follows "100 Continue" */
 #define QUIET_LOOK_MS  5
 #define QUIET_LOOKS    2 /* quiet looks in a row, before the worker counts as quiet */
 #define BUSY_US        (1000 * 1000) /* then idle connections are closed even if others are busy */
@@ -73,9 +77,11 @@ struct watch {
 	/* For each listener; NULL: nothing to wait for. */
 	struct pending_handshakes *handshakes[CONF_LISTENERS_MAX];
 	uint64_t empty_us; /* since when the queue is empty; 0 = it is not */
+	bool leaves_handshakes; /* some may complete after the watch has ended */
 	/* quiet */
 	struct quiet quiet;
 	unsigned quiet_looks;
+	enum quiet_wait wait; /* as the core was last told */
 	uint64_t quiet_us; /* when the worker was first found quiet; 0 = not yet */
 	struct wrapped wrapped;
 	int unix_fds[CONF_LISTENERS_MAX];
@@ -119,6 +125,7 @@ finish(struct watch *x, bool unknown)
 		ev.kind = EVENT_EMPTIED;
 		ev.emptied.has_handler =
 		    w && proc_has_handler(w->pid, w->generation->conf->stop_signal);
+		ev.emptied.leaves_handshakes = x->leaves_handshakes;
 	} else {
 		ev.kind = EVENT_QUIET;
 		ev.quiet.unknown = unknown;
@@ -150,6 +157,16 @@ is_resuming(const struct watch *x, const struct worker *w)
 		frozen_us = p->balance->frozen_us;
 	return frozen_us != 0 && clock_now_us() - frozen_us < RESUME_US &&
 	       !freeze_has_resumed(w->pid);
+}
+
+/* Returns true during the first limit_ms of the watch. The whole drain gets half of stop_timeout, so each of
+ * its two watches may spend a quarter on clients that have sent no request. */
+static bool
+may_await_clients(const struct watch *x, const struct worker *w, uint64_t limit_ms)
+{
+	uint64_t age_ms = (clock_now_us() - x->began_us) / 1000;
+
+	return age_ms < limit_ms && age_ms < w->generation->conf->stop_timeout_ms / 4;
 }
 
 static bool
@@ -204,7 +221,8 @@ get_handshakes(const struct watch *x, const struct listener *ls, int fd)
 	struct pending_handshakes *s;
 
 	DL_FOREACH (l->balance->handshakes, s) {
-		if (s->ls != ls || s->noted_us < x->began_us + STEERED_US)
+		if (s->ls != ls || s->noted_us < x->began_us + STEERED_US ||
+		    s->list.skips_retried != x->leaves_handshakes)
 			continue;
 		s->refs++;
 		return s;
@@ -215,6 +233,7 @@ get_handshakes(const struct watch *x, const struct listener *ls, int fd)
 	s->ls = ls;
 	s->refs = 1;
 	s->noted_us = clock_now_us();
+	s->list.skips_retried = x->leaves_handshakes;
 	s->left = handshakes_note(fd, &s->list);
 	if (s->left < 0)
 		cannot_tell(s->left);
@@ -224,12 +243,22 @@ get_handshakes(const struct watch *x, const struct listener *ls, int fd)
 	return s;
 }
 
+/* Returns true if nobody serves until w has exited, and its successor then gets what is queued at its socket.
+ * Prompt handshakes are still awaited, or their clients could reach the successor before it is ready. */
+static bool
+hands_queue_to_successor(const struct worker *w)
+{
+	return (app_is_restarting(w->app) || leave_keeps_clients_waiting(w)) &&
+	       w->generation->moves_queues && !steer_is_sticky(w->app);
+}
+
 static void
 note_handshakes(struct watch *x, const struct worker *w)
 {
 	const struct launch *la = w->generation->launch;
 
 	x->noted = true;
+	x->leaves_handshakes = hands_queue_to_successor(w);
 	for (size_t i = 0; i < listeners_len(w); i++) {
 		int fd = seat_fd(w, i);
 
@@ -256,12 +285,19 @@ are_left(struct pending_handshakes *s)
 	return s->left > 0;
 }
 
+/* At a socket that stays in service, a late client is like any other. */
 static bool
-has_handshakes(const struct watch *x, const struct worker *w)
+awaits_handshakes(struct watch *x, const struct worker *w)
 {
-	for (size_t i = 0; i < listeners_len(w); i++)
-		if (are_left(x->handshakes[i]))
+	if (steer_reaches(w->app, worker_home(w), w->seat))
+		return false;
+	for (size_t i = 0; i < listeners_len(w); i++) {
+		if (!are_left(x->handshakes[i]))
+			continue;
+		if (may_await_clients(x, w, HANDSHAKES_MS))
 			return true;
+		x->leaves_handshakes = true;
+	}
 	return false;
 }
 
@@ -300,7 +336,7 @@ look_whether_empty(struct watch *x, const struct worker *w)
 		x->empty_us = 0;
 	} else if (x->empty_us == 0) {
 		x->empty_us = began_us;
-	} else if (began_us - x->empty_us >= EMPTY_FOR_US && !has_handshakes(x, w) &&
+	} else if (began_us - x->empty_us >= EMPTY_FOR_US && !awaits_handshakes(x, w) &&
 	           !is_resuming(x, w)) {
 		if (is_empty(w)) {
 			finish(x, false);
@@ -323,6 +359,17 @@ has_fresh(const struct quiet *q)
 	return false;
 }
 
+/* TCP cannot tell a finished response from the server's part of a TLS handshake, or from "100 Continue". A
+ * nearby client continues before the next look, but a distant one does not. */
+static bool
+awaits_distant(const struct watch *x, const struct worker *w)
+{
+	for (size_t i = 0; i < x->quiet.seen_len; i++)
+		if (x->quiet.seen[i].is_distant)
+			return may_await_clients(x, w, DISTANT_MS);
+	return false;
+}
+
 static bool
 has_spared(const struct quiet *q)
 {
@@ -336,13 +383,13 @@ has_spared(const struct quiet *q)
  * the worker may get its stop signal. Under steady keep-alive load the connections are never idle
  * all at once, so after BUSY_US each is closed as it becomes idle. */
 static bool
-is_drained(struct watch *x, int busy)
+is_drained(struct watch *x, const struct worker *w, int busy)
 {
 	uint64_t now_us = clock_now_us();
 	bool was_closing = x->quiet.closes != CLOSING_NONE, is_quiet;
 
 	x->quiet_looks = busy == 0 && !has_fresh(&x->quiet) ? x->quiet_looks + 1 : 0;
-	is_quiet = x->quiet_looks >= QUIET_LOOKS;
+	is_quiet = x->quiet_looks >= QUIET_LOOKS && !awaits_distant(x, w);
 	if (is_quiet && x->quiet_us == 0)
 		x->quiet_us = now_us;
 	if (x->quiet_us > 0 && now_us - x->quiet_us >= CALM_US)
@@ -404,8 +451,9 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 	struct freeze frozen = {0};
 	int busy = 0;
 
-	/* Steered clients reach it again only if a later operation has put its socket back into service. */
-	if (!w->generation->plan.lacks_steering && !pair_is_served(w))
+	/* Steered clients reach it again only by a late handshake, or if a later operation has put its socket
+	 * back into service. */
+	if (!w->generation->plan.lacks_steering && !pair_is_served(w) && w->slot->unemptied_by == 0)
 		ports_len = 0;
 	if (last.unix_len + ports_len > 0 && !x->has_handler) {
 		/* A worker that has not stopped yet may still complete an accept(2) that it is in. */
@@ -432,6 +480,19 @@ has_finished_requests(struct watch *x)
 	       wrapped_is_drained(&x->wrapped);
 }
 
+/* Tells the core what holds up the drain, for the log. Its deadline may end the watch in this call. */
+static void
+report_wait(struct watch *x, const struct worker *w, int busy)
+{
+	bool awaits_client = busy == 0 && (has_fresh(&x->quiet) || awaits_distant(x, w));
+	enum quiet_wait wait = awaits_client ? WAIT_FOR_CLIENT : WAIT_FOR_WORKER;
+
+	if (x->quiet.look || wait == x->wait)
+		return;
+	x->wait = wait;
+	loop_step(x->l, &(struct event){.kind = EVENT_QUIET, .worker = x->worker, .quiet.wait = wait});
+}
+
 static void
 look_whether_quiet(struct watch *x, const struct worker *w)
 {
@@ -455,11 +516,12 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 		return;
 	}
 	/* A look may take several calls, and only the last one has a result. */
-	if (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w) &&
+	if (!x->quiet.look && is_drained(x, w, busy) && !is_resuming(x, w) &&
 	    finish_quiet(x, w, ports, len))
 		return;
 	pause_ms = cost_us * COST_FACTOR / 1000 + 1;
 	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
+	report_wait(x, w, busy);
 }
 
 /* A server that handles the signal may run below a shell that does not. */
@@ -497,6 +559,7 @@ begin_quiet(struct watch *x, const struct worker *w)
 	x->has_handler = !proc_has_default_action(w->pid, la->app->stop_signal);
 	x->blocks_successor = la->app->node_primary && la->app->handover == HANDOVER_AFTER &&
 	                      la->app->drain == DRAIN_AUTO;
+	x->wait = WAIT_FOR_WORKER;
 	x->watches_tcp = should_watch_tcp(x, w);
 	if ((la->wraps_node || la->is_node_primary) && (x->watches_tcp || la->plan.has_unix_socket))
 		wrapped_drain(&x->wrapped, w->pid);

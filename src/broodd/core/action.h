@@ -116,7 +116,7 @@ enum reply_code {
 enum watch_kind {
 	WATCH_NONE, /* not any more */
 	WATCH_EMPTY, /* its seat's queue is empty for 10 ms, and the handshakes that were under
-		      * way when the watch began are over */
+		      * way when the watch began are over or overdue */
 	WATCH_QUIET, /* no connection of it and its descendants has a request inside */
 };
 

@@ -84,7 +84,7 @@ enum event_kind {
 	EVENT_LISTENS, /* its program called listen() for a TCP address that it bound itself, or inherited */
 	/* sockets */
 	EVENT_QUEUES, /* a look at the accept queues of an app, while any is not empty */
-	EVENT_EMPTIED, /* outcome of ACTION_WATCH: nothing is queued or half-open at its seat */
+	EVENT_EMPTIED, /* outcome of ACTION_WATCH: nothing is queued at its seat */
 	EVENT_QUIET, /* outcome of ACTION_WATCH: no connection has a request inside */
 	EVENT_PROBED, /* outcome of ACTION_PROBE */
 	EVENT_BUSY, /* outcome of ACTION_BUSY */
@@ -119,6 +119,13 @@ enum probe_kind {
 	PROBE_HEALTH, /* tried once, within probe_timeout; runs beside the other kinds */
 	PROBE_READY, /* the command of `ready = exec:`, tried until it ends with 0 */
 	PROBE_KIND_MAX,
+};
+
+/* What a WATCH_QUIET is waiting for. */
+enum quiet_wait {
+	WAIT_OVER,
+	WAIT_FOR_WORKER, /* to finish its requests; each watch begins with this */
+	WAIT_FOR_CLIENT, /* that may be about to send a request */
 };
 
 /* The accept queue of one seat (broodd/core/model/appstate.h). */
@@ -372,9 +379,11 @@ struct event {
 		} sampled;
 		struct {
 			bool has_handler; /* the program handles its stop signal */
+			bool leaves_handshakes; /* their clients may still arrive at its seat */
 		} emptied;
 		struct {
 			bool unknown; /* it can't be told here: do not wait */
+			enum quiet_wait wait; /* unless WAIT_OVER, the watch continues */
 		} quiet;
 		struct {
 			enum probe_kind kind;

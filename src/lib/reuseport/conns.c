@@ -193,25 +193,27 @@ handshakes_note(int fd, struct handshakes *ret)
 }
 
 static int
-take_state(void *arg, const struct inet_diag_msg *msg, size_t len)
+take_message(void *arg, const struct inet_diag_msg *msg, size_t len)
 {
 	(void)len;
-	*(uint8_t *)arg = msg->idiag_state;
+	*(struct inet_diag_msg *)arg = *msg;
 	return 0;
 }
 
 /* 1, 0, or a negative errno. The cookie tells another connection of the same addresses. */
 static int
-is_under_way(int fd, const struct handshake *one)
+is_under_way(int fd, const struct handshake *one, bool skips_retried)
 {
-	uint8_t state = 0;
+	struct inet_diag_msg msg = {0};
 	int error = diag_ask_one(fd, one->family, &one->id);
 
 	if (error == 0)
-		error = diag_receive(fd, take_state, &state);
+		error = diag_receive(fd, take_message, &msg);
 	if (error == -EOPNOTSUPP || error == -ESTALE) /* "no such" looks like "no handler" */
 		return 0;
-	return error < 0 ? error : state == STATE_SYN_RECV;
+	if (error < 0)
+		return error;
+	return msg.idiag_state == STATE_SYN_RECV && !(skips_retried && msg.idiag_retrans > 0);
 }
 
 /* From the end, so that one that is over costs no move. */
@@ -224,7 +226,7 @@ look_at_some(struct handshakes *h)
 	if (error < 0)
 		return error;
 	for (size_t at = h->len; error >= 0 && at > until; at--) {
-		error = is_under_way(diag, &h->items[at - 1]);
+		error = is_under_way(diag, &h->items[at - 1], h->skips_retried);
 		if (error == 0)
 			h->items[at - 1] = h->items[--h->len];
 	}
@@ -278,14 +280,6 @@ is_our_own(const struct inet_diag_msg *msg)
 		return (v4 & 0xffff0000u) == STEER_NET;
 	return IN6_IS_ADDR_LOOPBACK((const struct in6_addr *)peer) &&
 	       ntohs(msg->id.idiag_dport) >= STEER_PORT;
-}
-
-static int
-take_message(void *arg, const struct inet_diag_msg *msg, size_t len)
-{
-	(void)len;
-	*(struct inet_diag_msg *)arg = *msg;
-	return 0;
 }
 
 /* Finds the client's end of a connection. Returns false if that is not on this machine. Without a

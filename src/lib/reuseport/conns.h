@@ -22,6 +22,7 @@ struct handshakes {
 	struct handshake *items;
 	size_t len, cap;
 	struct handshake_list *list; /* where they are read from, until that ends */
+	bool skips_retried; /* set by the caller: one whose SYN-ACK was retransmitted counts as over */
 };
 
 /* Those of the listening socket fd's address and port now, in the place of what was noted before;
@@ -63,6 +64,7 @@ struct quiet_conn {
 	uint32_t bare_acks; /* segments without data that have arrived */
 	uint64_t sent, received; /* bytes since its beginning */
 	uint64_t deferred_us; /* when a preempted worker first kept it from being closed; 0 = never */
+	bool is_distant; /* even its shortest round trip took 5 ms; delayed ACKs inflate rtt_ms */
 	bool inside; /* the verdict: a request is in flight */
 	bool guessed; /* it counts as in flight because the evidence is ambiguous */
 	bool streams; /* the worker seems to send its response in pieces */

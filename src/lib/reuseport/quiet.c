@@ -224,6 +224,7 @@ add_conn(struct quiet_look *k, uint32_t inode, const struct tcp_info *info, uint
 	    .bare_acks = info->tcpi_segs_in - info->tcpi_data_segs_in,
 	    .rto_ms = info->tcpi_rto / 1000,
 	    .rtt_ms = info->tcpi_rtt / 1000,
+	    .is_distant = info->tcpi_min_rtt >= DISTANT_RTT_MS * 1000,
 	    .sent = info->tcpi_bytes_sent,
 	    .received = info->tcpi_bytes_received > end ? info->tcpi_bytes_received - end : 0,
 	};

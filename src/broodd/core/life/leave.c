@@ -367,24 +367,28 @@ leave_on_progress(struct worker *w)
 }
 
 void
-leave_on_emptied(struct worker *w, bool has_handler)
+leave_on_emptied(struct worker *w, const struct event *ev)
 {
 	if (w->step != LEAVE_CUT)
 		return;
-	w->slot->unemptied_by = 0;
+	if (!ev->emptied.leaves_handshakes)
+		w->slot->unemptied_by = 0;
 	if (w->has_epollset)
 		action_push_worker(w, ACTION_EPOLLSET_CUT);
-	step_quiet(w, has_handler);
+	step_quiet(w, ev->emptied.has_handler);
 }
 
 void
-leave_on_quiet(struct worker *w, bool unknown)
+leave_on_quiet(struct worker *w, const struct event *ev)
 {
+	w->drain.awaits_request = ev->quiet.wait == WAIT_FOR_CLIENT;
+	if (ev->quiet.wait != WAIT_OVER)
+		return;
 	if (w->step == LEAVE_AGREED && w->generation->plan.stops_accepting)
 		step_signal(w, "its HTTP requests are done");
 	if (w->step != LEAVE_QUIET)
 		return;
-	if (unknown)
+	if (ev->quiet.unknown)
 		note_worker(w, NOTE_STRANDED, false,
 		    "cannot detect in-flight requests on this system; sending the stop signal");
 	step_ask(w);
@@ -647,8 +651,9 @@ leave_on_deadline(struct worker *w)
 	case LEAVE_CUT:
 	case LEAVE_QUIET:
 		note_worker(w, NOTE_STRANDED, !w->drain.short_wait, "%s%s",
-		    w->step == LEAVE_CUT ? "connections are still queued"
-		                         : "requests are still in flight",
+		    w->step == LEAVE_CUT      ? "connections are still queued"
+		    : w->drain.awaits_request ? "still waiting for clients to send requests"
+		                              : "requests are still in flight",
 		    w->drain.short_wait
 		        ? "; sending the stop signal so that the program can finish them"
 		        : " after half of stop_timeout");

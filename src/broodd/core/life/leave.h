@@ -53,12 +53,11 @@ void leave_delay_over(struct worker *w);
 
 /* EVENT_STOPPING: the worker says that it drains, as it was asked to, or on its own. */
 void leave_on_stopping(struct worker *w);
-/* EVENT_EMPTIED: no connection waits at the worker's socket any more. has_handler: the program handles its stop
- * signal. */
-void leave_on_emptied(struct worker *w, bool has_handler);
-/* EVENT_QUIET: no connection has a request inside, or a worker that has closed its servers is done. unknown: the
- * master can't find out, and does not wait. */
-void leave_on_quiet(struct worker *w, bool unknown);
+/* EVENT_EMPTIED: no connection waits at the worker's socket any more. */
+void leave_on_emptied(struct worker *w, const struct event *ev);
+/* EVENT_QUIET: no connection has a request inside, or a worker that has closed its servers is done; or
+ * the watch continues for a different reason. */
+void leave_on_quiet(struct worker *w, const struct event *ev);
 /* A draining worker has accepted a connection from its queue. */
 void leave_on_progress(struct worker *w);
 /* The time for the present step is over. */

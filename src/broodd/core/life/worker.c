@@ -403,10 +403,10 @@ worker_on_event(struct worker *w, const struct event *ev)
 			ready_on_listens(w, ev->listens.address, ev->listens.no_offer);
 		break;
 	case EVENT_EMPTIED:
-		leave_on_emptied(w, ev->emptied.has_handler);
+		leave_on_emptied(w, ev);
 		break;
 	case EVENT_QUIET:
-		leave_on_quiet(w, ev->quiet.unknown);
+		leave_on_quiet(w, ev);
 		break;
 	case EVENT_PROBED:
 		on_probed(w, ev);

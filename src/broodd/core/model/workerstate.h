@@ -109,6 +109,7 @@ struct worker_drain {
 	uint64_t started_us; /* when stop_timeout began */
 	enum drain_delay delay; /* LEAVE_DELAY */
 	bool short_wait; /* LEAVE_QUIET: the step lasts only CORE_LAST_REQUESTS_MS */
+	bool awaits_request; /* LEAVE_QUIET: no request is in flight, but one may be on its way */
 	bool
 	    leftovers_only; /* its process was reaped, and its leftover processes are being stopped */
 	bool written_off; /* it has survived SIGKILL for CORE_KILL_WAIT_MS */

@@ -410,6 +410,7 @@ static const struct member worker_rows[] = {
     STATE("waits", drain.delay, 1 << DELAY_FOR_PEERS),
     STATE("standby", drain.delay, 1 << DELAY_STANDBY),
     SAVED("hurries", drain.short_wait),
+    REBUILT(drain.awaits_request),
     SAVED("leftovers_only", drain.leftovers_only),
     SAVED("written_off", drain.written_off),
     SAVED("due_us", timer),
