@@ -83,7 +83,7 @@ bool backlog_settle(struct backlog *o, const struct launch *launches, const stru
 /* Reads the length of each queue that may hold connections. Returns how many connections wait;
  * *ret_takes is true if some of them wait at a worker that accepts from its own socket alone. */
 uint64_t backlog_look(struct backlog *o, bool *ret_takes);
-/* Returns true if the last look found connections, all at serving workers that are not about to stall. */
+/* Returns true if backlog_look() found connections, all at serving workers that are not about to stall. */
 bool backlog_can_wait(const struct backlog *o);
 /* Returns how many of len connections in the queues of the seat are clients', for the status. */
 unsigned backlog_clients(const struct seat *s, unsigned len);

@@ -360,7 +360,7 @@ has_fresh(const struct quiet *q)
 }
 
 /* TCP cannot tell a finished response from the server's part of a TLS handshake, or from "100 Continue". A
- * nearby client continues before the next look, but a distant one does not. */
+ * nearby client continues before the next sample, but a distant one does not. */
 static bool
 awaits_distant(const struct watch *x, const struct worker *w)
 {

@@ -121,7 +121,7 @@ enum probe_kind {
 	PROBE_KIND_MAX,
 };
 
-/* What a WATCH_QUIET is waiting for. */
+/* The reason why a WATCH_QUIET continues. */
 enum quiet_wait {
 	WAIT_OVER,
 	WAIT_FOR_WORKER, /* to finish its requests; each watch begins with this */
