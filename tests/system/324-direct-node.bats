@@ -85,10 +85,11 @@ prints() {
 	fact_is primary false
 }
 
-@test "a rejection is fatal until the first client, which a health check is not" {
+@test "a rejection is fatal until a client has been served, which a health check or a 500 is not" {
 	app "instances: 1"
 	deploy --set ready=http:/
 	pid=$(brood pid web)
+	[ "$(curl -s -m 60 -o /dev/null -w '%{http_code}' "http://127.0.0.1:$PORT/cart")" = 500 ]
 	kill -HUP "$pid"
 	retry_until 30 ended "$pid"
 	retry_until 30 answers

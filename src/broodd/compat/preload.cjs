@@ -603,30 +603,21 @@ function loadAddon() {
 
 /* -- Programs that were written for another process manager. */
 
-/* Returns a function that tells whether a client has sent this process anything. The master's test
- * connections send nothing, and its health checks identify themselves. */
-function watchForClient() {
-	const sockets = new Set();
-	let isSeen = false;
-	const stop = () => {
-		serverSocket.unsubscribe(onSocket);
-		requestStart.unsubscribe(onRequest);
-		sockets.clear();
+/* Returns a function that tells whether this process has served a client. A request alone proves nothing,
+ * since a bad release may throw on each. The master's health checks identify themselves. */
+function watchForSuccess() {
+	const finish = diagnostics.channel('http.server.response.finish');
+	let hasServed = false;
+	const onFinish = ({request, response}) => {
+		if (response.statusCode >= 400 || request.headers['user-agent'] === 'brood')
+			return;
+		hasServed = true;
+		/* Not at once, or Node.js 20 would skip the next subscriber. */
+		process.nextTick(() => finish.unsubscribe(onFinish));
 	};
-	const see = () => {
-		isSeen = true;
-		process.nextTick(stop); /* or Node.js 20 would skip the next subscriber */
-	};
-	const onSocket = ({socket}) => {
-		sockets.add(socket);
-		socket.once('close', () => sockets.delete(socket) && socket.bytesRead > 0 && see());
-	};
-	const onRequest = ({request, socket}) =>
-		request.headers['user-agent'] === 'brood' ? sockets.delete(socket) : see();
 
-	serverSocket.subscribe(onSocket);
-	requestStart.subscribe(onRequest);
-	return () => isSeen || [...sockets].some((socket) => socket.bytesRead > 0);
+	finish.subscribe(onFinish);
+	return () => hasServed;
 }
 
 /* A rejection during startup stays fatal, so that a bad release fails and a late database is retried.
@@ -636,14 +627,14 @@ function logRejections() {
 
 	if (/--unhandled[-_]rejections/.test(options))
 		return;
-	const hasHadClient = watchForClient();
+	const hasServed = watchForSuccess();
 	const original = process.emit;
 
 	process.emit = function emit(name, ...args) {
 		const isHandled = original.call(this, name, ...args);
 
 		if (isHandled || name !== 'unhandledRejection' ||
-		    (process.uptime() < STARTUP_S && !hasHadClient()))
+		    (process.uptime() < STARTUP_S && !hasServed()))
 			return isHandled;
 		attempt(() => console.error('Unhandled rejection:', args[0]));
 		return true;
