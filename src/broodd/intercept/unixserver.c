@@ -151,20 +151,32 @@ unixserver_resolve(
 	       bind_plain_path(given.path, cwd, ret->path);
 }
 
-/* Returns true if pid is the worker, or was started by it through nothing but wrappers. */
+static enum program_kind
+kind_of_process(pid_t pid)
+{
+	char path[40], program[PATH_MAX] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+	if (readlink(path, program, sizeof(program) - 1) < 0)
+		return PROGRAM_OTHER;
+	return classify_program(program);
+}
+
+/* Returns true if pid is the worker, or was started by it through nothing but wrappers. The wrappers of a
+ * Node.js server, such as npm and cross-env, run on Node.js themselves. */
 static bool
 is_main_program(const struct worker *w, pid_t pid)
 {
+	const struct launch *la = w->generation->launch;
+	bool is_behind_npm = la->runtimes.is_package_runner && kind_of_process(pid) == PROGRAM_NODE;
+
 	for (int i = 0; i < WRAPPERS_MAX && pid > 1 && pid != w->pid; i++) {
-		char path[40], program[PATH_MAX] = "";
 		enum program_kind kind;
 
 		pid = proc_parent(pid);
-		(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
-		if (readlink(path, program, sizeof(program) - 1) < 0)
-			return false;
-		kind = classify_program(program);
-		if (kind != PROGRAM_SHELL && kind != PROGRAM_WRAPPER)
+		kind = kind_of_process(pid);
+		if (kind != PROGRAM_SHELL && kind != PROGRAM_WRAPPER &&
+		    !(kind == PROGRAM_NODE && is_behind_npm))
 			return false;
 	}
 	return pid == w->pid;
