@@ -23,6 +23,7 @@
 #include "broodd/launch/advice.h"
 #include "broodd/launch/extras.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
 #include "broodd/launch/sandboxreport.h"
 #include "lib/proto/printable.h"
 #include "broodd/listener/monitor.h"
@@ -352,6 +353,15 @@ add_address(struct str *text, const struct listener_info *info)
 		str_add(text, key);
 }
 
+/* No client can connect to a UNIX socket whose file has been removed. */
+static bool
+is_reachable(const struct loop *l, const char *key)
+{
+	const struct listener *ls = listener_find(&l->launches->listeners, key);
+
+	return strncmp(key, "unix:", 5) != 0 || (ls && !listener_has_lost_file(ls));
+}
+
 /* Reports the addresses of each app after the first start. */
 static void
 tell_serving(struct loop *l)
@@ -365,11 +375,14 @@ tell_serving(struct loop *l)
 		struct str text = {0};
 
 		for (size_t k = 0; k < n && k < CONF_LISTENERS_MAX; k++) {
-			str_add(&text, k ? ", " : "serves ");
+			if (!is_reachable(l, infos[k].key))
+				continue;
+			str_add(&text, text.len > 0 ? ", " : "serves ");
 			add_address(&text, &infos[k]);
 		}
-		advice_add_offer(l, app, &text);
-		if (n > 0 && !infos[0].offered && !str_failed(&text))
+		if (text.len > 0)
+			advice_add_offer(l, app, &text);
+		if (text.len > 0 && !infos[0].offered && !str_failed(&text))
 			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
 		str_free(&text);
 	}
