@@ -142,7 +142,30 @@ START_TEST(process_that_waits_for_connections_is_known)
 		r = eventloop_awaits(child, inode);
 		(void)poll(NULL, 0, 1);
 	}
-	ck_assert_int_eq(r, 1);
+	ck_assert_int_eq(r, EVENTLOOP_WAITS);
+}
+END_TEST
+
+static void
+by_edge(void)
+{
+	struct epoll_event ev = {.events = EPOLLIN | EPOLLET};
+
+	(void)epoll_ctl(epoll_create1(0), EPOLL_CTL_ADD, listening, &ev);
+	(void)pause();
+}
+
+START_TEST(edge_triggered_socket_is_only_registered)
+{
+	int r = 0;
+
+	start(by_edge);
+	for (int ms = 0; ms < 20000 && r == 0; ms++) {
+		r = eventloop_awaits(child, inode);
+		(void)poll(NULL, 0, 1);
+	}
+	ck_assert_int_eq(r, EVENTLOOP_REGISTERED);
+	ck_assert_int_eq(eventloop_has(child, inode), 1);
 }
 END_TEST
 
@@ -169,6 +192,7 @@ add_tests(TCase *t)
 	tcase_add_loop_test(t, event_loops_are_known, 0, 3);
 	tcase_add_test(t, program_that_only_accepts_has_none);
 	tcase_add_loop_test(t, process_that_waits_for_connections_is_known, 0, 5);
+	tcase_add_test(t, edge_triggered_socket_is_only_registered);
 	tcase_add_test(t, process_that_only_has_the_socket_does_not_wait_for_connections);
 	tcase_add_test(t, process_that_is_gone_is_an_error);
 }

@@ -7,6 +7,7 @@
 #include "broodd/balance/activity.h"
 #include "broodd/balance/draining.h"
 #include "broodd/probe/probe.h"
+#include "broodd/probe/shared.h"
 #include "broodd/balance/queues.h"
 #include "broodd/balance/rescue.h"
 #include "broodd/balance/steering.h"
@@ -29,6 +30,7 @@ forget(struct loop *l, struct proc *p)
 	rescue_forget(l, p);
 	draining_end(p);
 	probe_end(p);
+	shared_end(p);
 }
 
 static void

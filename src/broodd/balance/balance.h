@@ -9,6 +9,7 @@
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/dispatch/reclaim.h"
 #include "broodd/loop/balancer.h"
+#include "lib/linux/freeze.h"
 
 struct balance {
 	struct queues *queues; /* queues.c */
@@ -19,6 +20,8 @@ struct balance {
 	struct epollsets *epollsets; /* epollsets.c: one entry for each app */
 	struct sharing *sharing; /* sharing.c */
 	uint64_t next_freeze_us; /* migrate.c: no serving worker is frozen before then */
+	struct freeze paused; /* probe/shared.c: old workers, during a test connection */
+	uint64_t next_pause_us; /* none is paused before then */
 };
 
 /* What this folder keeps of one worker, from the start of its process to the end. proc->balance
@@ -30,6 +33,7 @@ struct balance_worker {
 	uint64_t frozen_us; /* migrate.c: when it was last frozen; 0 = never */
 	struct probe *probe; /* probe.c: NULL unless the core probes it */
 	struct probe *check; /* the same, for a health check */
+	struct shared_test *shared_test; /* probe/shared.c: NULL unless it is being tested */
 	struct taker taker; /* dispatch.c */
 	bool takes; /* it has asked for a connection before */
 	struct unread unread; /* reclaim.c */

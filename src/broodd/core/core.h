@@ -24,6 +24,7 @@ struct core;
 #define CORE_LOADING_MAX_MS    30000 /* after this, a program that always computes is a job */
 #define CORE_JOB_LOADING_MS    15000 /* the same for a known job, which may be busy at every reload */
 #define CORE_SHOW_MS           8000 /* idle time after which a program without a port is a job */
+#define CORE_LISTEN_MS         60000 /* the default ready_timeout, which ready_assumed leaves for a port */
 #define CORE_PATIENCE_MS       8000 /* a command waits this long for workers that fail to start */
 #define CORE_SHUTDOWN_ORDER_MS 5000 /* total wait for apps without shutdown_wait */
 #define CORE_TAKE_MS           1000 /* time for a ready worker to accept on the offered socket */

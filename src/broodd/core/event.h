@@ -118,6 +118,7 @@ enum probe_kind {
 	PROBE_HTTP, /* tried until it is answered well (readiness) */
 	PROBE_HEALTH, /* tried once, within probe_timeout; runs beside the other kinds */
 	PROBE_READY, /* the command of `ready = exec:`, tried until it ends with 0 */
+	PROBE_SHARED, /* runs beside the other kinds, while sighting_is_wanted() */
 	PROBE_KIND_MAX,
 };
 
@@ -374,6 +375,7 @@ struct event {
 			bool is_connected; /* it has a TCP connection */
 			bool is_listening; /* on a TCP port that it has opened without the master */
 			bool may_listen; /* the sample cannot rule that out */
+			bool has_left_socket; /* it has dropped that of `listen` for a port of its own */
 			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
 			uint64_t reaped; /* changes whenever such a server has reaped a child */
 		} sampled;

@@ -43,6 +43,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/requirement.h \
 	src/broodd/core/life/settle.c \
 	src/broodd/core/life/settle.h \
+	src/broodd/core/life/sighting.c \
+	src/broodd/core/life/sighting.h \
 	src/broodd/core/life/spawn.c \
 	src/broodd/core/life/spawn.h \
 	src/broodd/core/life/stall.c \

@@ -28,6 +28,7 @@
 #include "lib/util/str.h"
 #include "broodd/output/handles.h"
 #include "broodd/listener/listener.h"
+#include "lib/linux/unixsock.h"
 #include "lib/reuseport/steer.h"
 
 #define LAST_WORDS_MS    100
@@ -230,11 +231,13 @@ dial_send(struct dial *d, uint64_t timeout_ms)
 	(void)uv_poll_start(&d->poll, UV_WRITABLE, on_ready); /* otherwise it times out */
 }
 
-static int
-connect_to(const struct listener *ls, unsigned slot, unsigned seat)
+int
+dial_connect(const struct listener *ls, unsigned slot, unsigned seat)
 {
 	unsigned index;
 
+	if (ls->kind == LISTEN_UNIX)
+		return unixsock_connect(ls->path);
 	if (ls->shape != LISTENER_STEERED)
 		return steer_connect(listener_fd(ls, slot, seat), STEER_RAW + slot);
 	index = listener_index(ls, slot, seat);
@@ -344,7 +347,7 @@ dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat
 	d->arg = arg;
 	d->is_held = ls->shape != LISTENER_STEERED;
 	d->path = path ? mem_strdup(path) : NULL;
-	d->fd = path && !d->path ? -ENOMEM : connect_to(ls, slot, seat);
+	d->fd = path && !d->path ? -ENOMEM : dial_connect(ls, slot, seat);
 	r = d->fd < 0 ? d->fd : uv_poll_init(uv, &d->poll, d->fd);
 	if (r < 0) {
 		if (d->fd >= 0)

@@ -38,6 +38,8 @@ typedef void (*dial_fn)(void *arg, enum dial_step step, const char *line, size_t
  * wait for dial_send(). */
 int dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat,
     const char *path, uint64_t timeout_ms, dial_fn fn, void *arg, struct dial **ret);
+/* Only begins to connect, and also takes a UNIX listener. Returns a nonblocking descriptor or a negative errno. */
+int dial_connect(const struct listener *ls, unsigned slot, unsigned seat);
 /* Returns the connection's descriptor, which d still owns. */
 int dial_fd(const struct dial *d);
 /* Sends the request that dial_open() held back. Call this after DIAL_CONNECTED. */

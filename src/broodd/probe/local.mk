@@ -1,8 +1,12 @@
 # Health checks. Linked as one layer with balance/.
 src_broodd_balance_libbalance_a_SOURCES += \
+	src/broodd/probe/aim.c \
+	src/broodd/probe/aim.h \
 	src/broodd/probe/dial.c \
 	src/broodd/probe/dial.h \
 	src/broodd/probe/probe.c \
 	src/broodd/probe/probe.h \
 	src/broodd/probe/program.c \
-	src/broodd/probe/program.h
+	src/broodd/probe/program.h \
+	src/broodd/probe/shared.c \
+	src/broodd/probe/shared.h

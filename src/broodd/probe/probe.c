@@ -31,31 +31,31 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "broodd/api/reason.h"
 #include "broodd/balance/activity.h"
 #include "broodd/balance/balance.h"
 #include "broodd/dispatch/deliver.h"
 #include "broodd/intercept/sockusers.h"
+#include "broodd/probe/aim.h"
 #include "broodd/probe/dial.h"
 #include "broodd/probe/program.h"
+#include "broodd/probe/shared.h"
 #include "broodd/balance/queues.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/core/life/health.h"
+#include "broodd/core/life/sighting.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
-#include "broodd/worker/ports.h"
 #include "broodd/worker/offer.h"
 #include "broodd/worker/process.h"
-#include "lib/linux/eventloop.h"
 #include "lib/reuseport/conns.h"
 #include "lib/reuseport/queue.h"
 
@@ -101,38 +101,6 @@ struct probe {
 	int status; /* of the response in this attempt, or 0 */
 	char said[WHAT_MAX]; /* result of the last attempt */
 };
-
-/* The target of an attempt. listener is NULL if the worker can't be addressed. */
-struct aim {
-	const struct worker *worker;
-	const struct conf_app *conf;
-	const struct listener *listener;
-};
-
-/* Finds the worker, its configuration and its steered listener. Returns false if the worker is
- * gone. */
-static bool
-take_aim(const struct probe *p, struct aim *ret)
-{
-	const struct worker *w = core_find_worker(p->l->core, p->worker);
-	const struct launch *la = w ? w->generation->launch : NULL;
-	const struct proc *proc = procs_find(p->l, p->worker);
-
-	if (!w || w->pid == 0 || !la)
-		return false;
-	*ret = (struct aim){.worker = w, .conf = w->generation->conf};
-	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++) {
-		const struct listener *ls = la->listeners[i];
-		/* An earlier worker may have opened a port that this one does not use. */
-		bool is_unused = launch_is_given(la, i)
-		                     ? ls == la->offer && appkind_ignores_offer(w)
-		                     : proc && proc->leases && !ports_find(proc, ls);
-
-		if (ls->kind == LISTEN_TCP && ls->shape == LISTENER_STEERED && !is_unused)
-			ret->listener = ls;
-	}
-	return true;
-}
 
 static void
 on_timer(uv_timer_t *timer)
@@ -330,6 +298,7 @@ fail(struct probe *p, const char *what)
 		finish(p, false, false, what);
 		break;
 	case PROBE_ACCEPT:
+	case PROBE_SHARED:
 	case PROBE_NONE:
 	case PROBE_KIND_MAX:
 		dial_again(p);
@@ -371,7 +340,7 @@ on_sign(struct probe *p)
 {
 	struct aim aim;
 
-	if (take_aim(p, &aim) && aim.listener && flushes(p, aim.worker) == p->flushes)
+	if (aim_take(p->l, p->worker, &aim) && aim.listener && flushes(p, aim.worker) == p->flushes)
 		finish(p, true, false, "accepted");
 	else
 		look(p);
@@ -384,7 +353,7 @@ look(struct probe *p)
 	bool was_empty = p->empty;
 	struct aim aim;
 
-	if (!take_aim(p, &aim)) {
+	if (!aim_take(p->l, p->worker, &aim)) {
 		end(p); /* proc_close() follows */
 		return;
 	}
@@ -416,35 +385,6 @@ look(struct probe *p)
 
 /* --- a shared socket ------------------------------------------------------------------------ */
 
-static bool
-has_event_loop_at(const struct worker *w, const struct listener *ls)
-{
-	struct stat st;
-
-	return fstat(listener_fd(ls, worker_home(w), w->seat), &st) == 0 &&
-	       eventloop_awaits(w->pid, st.st_ino) == 1;
-}
-
-/* Returns the first TCP listener that the worker may be using by now, or NULL. */
-static const struct listener *
-find_shared(const struct probe *p, const struct worker *w)
-{
-	const struct launch *la = w->generation->launch;
-	const struct proc *proc = procs_find(p->l, p->worker);
-
-	for (size_t i = 0; proc && i < la->listeners_len; i++) {
-		const struct listener *ls = la->listeners[i];
-
-		if (ls->kind != LISTEN_TCP)
-			continue;
-		if (ports_find(proc, ls))
-			return ls;
-		if (launch_is_given(la, i) && (ls != la->offer || has_event_loop_at(w, ls)))
-			return ls;
-	}
-	return NULL;
-}
-
 /* Connects again soon. This is no failure of the worker, so it is neither reported nor backed off. */
 static void
 redial_shared(struct probe *p)
@@ -472,7 +412,7 @@ identify_acceptor(struct probe *p)
 	ino_t inode;
 	int r = 0;
 
-	if (w && find_shared(p, w) == p->shared) {
+	if (w && aim_find_tcp(p->l, w) == p->shared) {
 		if (!conns_peer_inode(dial_fd(p->dial), &inode)) {
 			r = conns_available();
 		} else if (inode != 0) {
@@ -556,7 +496,7 @@ judge(struct probe *p, const char *line, size_t len)
 	size_t at = 0;
 	int status = parse_status(line, len, &at);
 
-	if (!take_aim(p, &aim)) {
+	if (!aim_take(p->l, p->worker, &aim)) {
 		fail(p, "the worker is gone");
 	} else if (flushes(p, aim.worker) != p->flushes) {
 		fail(p, "it did not accept the connection, which went to another worker");
@@ -605,7 +545,7 @@ on_connected(struct probe *p)
 		wait(p, p->look_ms, identify_acceptor);
 	if (!p->delivery.by_channel)
 		return;
-	r = take_aim(p, &aim) ? deliver_now(p->l, aim.worker, aim.listener, &p->delivery) : -ESRCH;
+	r = aim_take(p->l, p->worker, &aim) ? deliver_now(p->l, aim.worker, aim.listener, &p->delivery) : -ESRCH;
 	if (r < 0)
 		fail(p, strerror(-r));
 }
@@ -624,7 +564,7 @@ has_lost_queue(const struct probe *p)
 {
 	struct aim aim;
 
-	return take_aim(p, &aim) && flushes(p, aim.worker) != p->flushes;
+	return aim_take(p->l, p->worker, &aim) && flushes(p, aim.worker) != p->flushes;
 }
 
 static void
@@ -697,7 +637,7 @@ has_ambiguous_port(const struct launch *la)
 static void
 dial_shared(struct probe *p, struct aim *aim)
 {
-	p->shared = aim->listener = find_shared(p, aim->worker);
+	p->shared = aim->listener = aim_find_tcp(p->l, aim->worker);
 	p->is_unclaimed = p->shared != NULL;
 	if (!p->shared || dial_worker(p, aim) < 0)
 		wait(p, LOOK_SHORT_MS, dial);
@@ -748,14 +688,9 @@ awaits_clients(const struct worker *w)
 	size_t len = la->app->listen_len > 0 ? la->app->listen_len : la->listeners_len;
 	int r = -EOPNOTSUPP;
 
-	for (size_t i = 0; i < len && r != 1; i++) {
-		int fd = listener_fd(la->listeners[i], worker_home(w), w->seat);
-		struct stat st;
-
-		if (fd >= 0 && fstat(fd, &st) == 0)
-			r = eventloop_awaits(w->pid, st.st_ino);
-	}
-	return r;
+	for (size_t i = 0; i < len && r <= 0; i++)
+		r = aim_awaits(w, la->listeners[i]);
+	return r > 0 ? 1 : r;
 }
 
 /* Returns true if the master shall not connect to a worker that starts, but look whether it waits for connections:
@@ -781,18 +716,21 @@ static void
 watch(struct probe *p)
 {
 	struct aim aim;
+	bool is_left;
 	int r;
 
-	if (!take_aim(p, &aim)) {
+	if (!aim_take(p->l, p->worker, &aim)) {
 		end(p); /* proc_close() follows */
 		return;
 	}
-	r = procs_is_before_exec(p->l, p->worker) ? 0 : awaits_clients(aim.worker);
+	is_left = sighting_is_required(aim.worker); /* to PROBE_SHARED, which never gives up */
+	r = is_left || procs_is_before_exec(p->l, p->worker) ? 0 : awaits_clients(aim.worker);
 	if (r == 1)
 		finish(p, true, false, "waiting for connections");
 	else if (!is_to_be_watched(p, &aim))
 		wait(p, 0, dial);
-	else if (r < 0 || clock_now_us() - p->began_us > aim.conf->ready_timeout_ms * 1000 / 2)
+	else if (r < 0 || (!is_left &&
+	                      clock_now_us() - p->began_us > aim.conf->ready_timeout_ms * 1000 / 2))
 		finish(p, false, true, "cannot tell whether it is waiting for connections");
 	else
 		wait(p, next_look_ms(p, aim.worker), watch);
@@ -857,7 +795,7 @@ dial(struct probe *p)
 	struct aim aim;
 	int r;
 
-	if (!take_aim(p, &aim)) {
+	if (!aim_take(p->l, p->worker, &aim)) {
 		if (p->fn)
 			finish_request(p, 0, "the worker is gone");
 		else
@@ -885,6 +823,10 @@ dial(struct probe *p)
 	if (p->kind == PROBE_HTTP && !aim.listener && aim.worker->generation->plan.lacks_steering &&
 	    !has_ambiguous_port(aim.worker->generation->launch)) {
 		dial_shared(p, &aim);
+		return;
+	}
+	if (p->kind == PROBE_HEALTH && !p->fn && aim_has_closed_ports(p->l, aim.worker)) {
+		fail(p, "it has closed its port");
 		return;
 	}
 	if (awaits_port(p, &aim)) {
@@ -931,6 +873,10 @@ probe_begin(struct loop *l, const struct action *a)
 
 	if (!proc)
 		return; /* the worker has died, and the core gets that event */
+	if (a->probe.kind == PROBE_SHARED) {
+		shared_begin(l, proc);
+		return;
+	}
 	place = a->probe.kind == PROBE_HEALTH ? &proc->balance->check : &proc->balance->probe;
 	if (a->probe.ends_check)
 		probe_end(proc);
@@ -1001,7 +947,7 @@ probe_start(struct loop *l, const char *app, unsigned slot, const char *path, ui
 		end(p);
 		return refuse(-ENOMEM, "out of memory", ret_error, ret_text);
 	}
-	if (!take_aim(p, &aim) || !aim.listener) {
+	if (!aim_take(p->l, p->worker, &aim) || !aim.listener) {
 		end(p);
 		return refuse(-EOPNOTSUPP,
 		    "cannot reach an individual worker: they share one socket or have no TCP "

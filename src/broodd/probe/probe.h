@@ -4,6 +4,8 @@
  * seat (lib/reuseport/steer.h). A probe needs no DNS, makes no blocking call, and reads at most the status
  * line.
  *
+ * A worker that shares its socket has a test of its own (shared.h).
+ *
  * With `ready = exec:` and `probe = exec:` a program asks the worker instead (program.h).
  *
  * If the workers use the shared epoll set, a neighbour accepts the connection when the worker is

@@ -206,7 +206,8 @@ is_waiting(const struct entry *e, const struct core *c)
 {
 	const struct app *a = c->apps;
 
-	while (a && !find_op(e, a) && !covers_any(e, a->going, a->going_len))
+	while (a && !find_op(e, a) && !covers_any(e, a->going, a->going_len) &&
+	       !covers_any(e, a->switching, a->switching_len))
 		a = a->next;
 	return a != NULL;
 }

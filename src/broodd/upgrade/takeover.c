@@ -234,14 +234,14 @@ tell_takeover(struct loop *l, const json_t *record)
 		    (int)l->ctl.pid);
 }
 
-/* The last master may have been killed while it had frozen a worker to move its queue. */
+/* The last master may have been killed while it had frozen a worker, to move its queue or to test another. */
 static void
 thaw_workers(struct loop *l)
 {
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
-		if (p && worker_is_steered(w) && proc_is_stopped(p->pid))
+		if (p && (worker_is_steered(w) || worker_shares_socket(w)) && proc_is_stopped(p->pid))
 			foreign_signal(p, SIGCONT, true);
 	}
 }

@@ -5,12 +5,16 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/ownport.h"
+#include "broodd/intercept/sockusers.h"
+#include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/prefork.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/tcpfds.h"
@@ -96,6 +100,21 @@ sample_ports(const pid_t *pids, int len, struct event *ev)
 	}
 }
 
+/* Puma does this with an inherited socket that its own settings do not name. A program that is about to bind the
+ * path itself has also closed and removed the socket, but serves nowhere else. */
+static bool
+has_left_socket(struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct listener *ls = la->listeners_len > 0 ? la->listeners[0] : NULL;
+	const struct proc *p = procs_find(l, w->id);
+	struct stat st;
+
+	return la->app->listen_len == 1 && ls && ls->kind == LISTEN_UNIX && p && p->leases &&
+	       !ports_find(p, ls) && listener_has_lost_file(ls) && fstat(ls->fds[0], &st) == 0 &&
+	       sockusers_in_worker(w->pid, st.st_ino) == 0;
+}
+
 void
 load_sample(struct loop *l, const struct action *a)
 {
@@ -113,6 +132,7 @@ load_sample(struct loop *l, const struct action *a)
 		len = 0; /* skips the descriptors */
 	if (w && ownport_is_possible(w))
 		sample_ports(pids, len, &ev);
+	ev.sampled.has_left_socket = settles && has_left_socket(l, w);
 	for (int i = 0; i < len && i <= WRAPPERS_MAX; i++) {
 		if (settles)
 			ev.sampled.is_connected =

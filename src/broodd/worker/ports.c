@@ -90,6 +90,7 @@ ports_release(struct proc *p, struct lease *lease)
 	const struct worker *w = core_find_worker(p->loop->core, p->worker);
 
 	LL_DELETE(p->leases, lease);
+	p->has_closed_port |= ports_address(lease) != NULL;
 	p->loop->balancer->steer(p->loop, lease->listener);
 	if (w && (w->state == WORKER_STARTING || worker_serves(w)) &&
 	    !ports_find(p, lease->listener))

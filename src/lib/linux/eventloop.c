@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/select.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -30,19 +31,24 @@ struct look {
 	size_t numbers_len;
 	bool accepts; /* also look for accept(), and recv() for datagrams */
 	bool found;
+	bool is_registered; /* in an epoll set, edge-triggered */
 };
 
 /* A line of an epoll set has "ino:" with the inode of what it holds; older kernels lack it. */
 static void
 look_into_set(struct look *x, int number)
 {
-	const char *line, *inode;
+	const char *line, *inode, *events;
 	struct procfs info;
 
 	(void)procfs_open_fdinfo(&info, x->pid, number);
 	while (!x->found && (line = procfs_next_line(&info))) {
 		inode = strncmp(line, "tfd:", 4) == 0 ? strstr(line, " ino:") : NULL;
-		x->found = inode && strtoull(inode + 5, NULL, 16) == x->inode;
+		if (!inode || strtoull(inode + 5, NULL, 16) != x->inode)
+			continue;
+		events = strstr(line, "events:");
+		x->is_registered = events && (strtoul(events + 7, NULL, 16) & EPOLLET);
+		x->found = !x->is_registered;
 	}
 	procfs_close(&info);
 }
@@ -154,7 +160,7 @@ eventloop_has(pid_t pid, ino_t inode)
 
 	if (r == 0 && !x.found && x.numbers_len > 0)
 		look_at_call(&x, "syscall");
-	return r < 0 ? r : x.found;
+	return r < 0 ? r : x.found || x.is_registered;
 }
 
 static int
@@ -165,7 +171,7 @@ awaits_itself(pid_t pid, ino_t inode)
 
 	if (r == 0 && !x.found && x.numbers_len > 0)
 		look_at_threads(&x);
-	return r < 0 ? r : x.found;
+	return r < 0 ? r : x.found ? EVENTLOOP_WAITS : x.is_registered ? EVENTLOOP_REGISTERED : 0;
 }
 
 int
@@ -174,11 +180,13 @@ eventloop_awaits(pid_t pid, ino_t inode)
 	pid_t family[FAMILY_MAX];
 	int r = awaits_itself(pid, inode), n;
 
-	if (r != 0)
+	if (r < 0 || r == EVENTLOOP_WAITS)
 		return r;
 	n = proc_descendants(pid, family, FAMILY_MAX);
-	for (int i = 0; i < n; i++)
-		if (awaits_itself(family[i], inode) == 1)
-			return 1;
-	return 0;
+	for (int i = 0; i < n && r != EVENTLOOP_WAITS; i++) {
+		int found = awaits_itself(family[i], inode);
+
+		r = found > r ? found : r;
+	}
+	return r;
 }

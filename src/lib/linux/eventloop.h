@@ -12,9 +12,12 @@
  * process can't be looked at. Reads some files of /proc. */
 int eventloop_has(pid_t pid, ino_t inode);
 
-/* Returns 1 if process pid or a descendant waits for connections or datagrams of that socket at this moment, in any
- * thread: in an event loop, in accept() or in recv(). Returns 0 if none does, or a negative errno if pid can't be
- * looked at. */
+/* An edge-triggered epoll set, as in Go, has a socket whether or not the program ever accepts from it. */
+enum { EVENTLOOP_REGISTERED = 1, EVENTLOOP_WAITS = 2 };
+
+/* Returns EVENTLOOP_WAITS if process pid or a descendant waits for connections or datagrams of that socket at this
+ * moment, in any thread: in an event loop, in accept() or in recv(). Otherwise returns EVENTLOOP_REGISTERED or 0, or a
+ * negative errno if pid can't be looked at. */
 int eventloop_awaits(pid_t pid, ino_t inode);
 
 #endif

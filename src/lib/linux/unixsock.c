@@ -102,6 +102,22 @@ unixsock_is_live(const char *path, int type)
 	return live;
 }
 
+int
+unixsock_connect(const char *path)
+{
+	struct sockaddr_un address;
+	int fd, r = unixsock_address(path, &address);
+
+	if (r < 0)
+		return r;
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (fd >= 0 && connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+		return fd;
+	r = -errno;
+	fd_close(&fd);
+	return r;
+}
+
 /* Stores a path to the same file that leads through a descriptor of its directory, and returns that
  * descriptor or -1. An app may own the directory's parent, and put a link in its place at any time. */
 static int

@@ -33,6 +33,8 @@ bool unixsock_may_make_directory(const char *path);
 /* Returns true if a process holds the socket at path, or if that cannot be told. type is SOCK_STREAM
  * or SOCK_DGRAM. */
 bool unixsock_is_live(const char *path, int type);
+/* Returns a nonblocking stream connection to path, or a negative errno: -EAGAIN if its queue is full. */
+int unixsock_connect(const char *path);
 /* Returns how many connections the listening socket fd has, accepted or queued, or a negative errno.
  * The kernel does not list those whose client is in another network namespace. */
 int unixsock_count_connections(int fd);

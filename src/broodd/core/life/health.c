@@ -125,7 +125,11 @@ health_on_result(struct worker *w, const struct event *ev)
 	if (!worker_serves(w))
 		return; /* the check ended just before the worker began to drain */
 	if (ev->probed.unknown) {
-		note_worker(w, NOTE_PROBE_FAILED, true, "health check skipped: %s", what);
+		if (!w->serving.was_skipped)
+			note_worker(w, NOTE_PROBE_FAILED, true, "health check skipped: %s", what);
+		w->serving.was_skipped = true;
+		w->serving.has_passed = false;
+		worker_arm_health(w); /* the worker may yet open a port, or close it */
 		return;
 	}
 	if (ev->probed.was_moved && !has_outlasted_check(w)) {
@@ -134,6 +138,7 @@ health_on_result(struct worker *w, const struct event *ev)
 		return;
 	}
 	worker_arm_health(w);
+	w->serving.has_passed = ev->probed.ok;
 	if (ev->probed.ok || w->serving.is_attached)
 		w->serving.probe_failures = 0;
 	else if (!is_silent(w))

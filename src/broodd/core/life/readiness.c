@@ -22,6 +22,7 @@
 #include "broodd/core/slots/relink.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/life/settle.h"
+#include "broodd/core/life/sighting.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/stall.h"
 #include "broodd/core/sockets/steeringset.h"
@@ -31,6 +32,7 @@
 
 #define STARVED_MIN_US  100000 /* a deadline is not postponed by less */
 #define SAMPLE_RETRY_MS 1000
+#define SERVICE_RETRY_MS 500
 #define STRETCH_MAX     20 /* times ready_timeout */
 
 static bool
@@ -144,9 +146,11 @@ advance(struct worker *w)
 	enum ready_wait wait = wait_for(gap);
 
 	if (gap == GAP_NONE) {
+		sighting_note_assumption(w);
 		become_ready(w);
 		return true;
 	}
+	sighting_test_new(w);
 	if ((gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing && testplan_confirms_sign(w))
 		timer_arm(&c->timers, &w->check, c->now_us);
 	if (conf_app_has_ready_delay(w->generation->conf) &&
@@ -201,6 +205,8 @@ ready_resume(struct worker *w)
 {
 	if (!timer_is_armed(&w->timer))
 		ready_await(w);
+	else
+		sighting_test_new(w);
 }
 
 /* Restarts a probe by connection, because the socket to connect to has changed. */
@@ -371,6 +377,8 @@ explain_gap(const struct worker *w, enum gap gap)
 		return ": it did not listen";
 	if (w->shown.listens || w->shown.takes)
 		return ": it is listening but has not accepted a connection";
+	if (w->shown.signs != 0)
+		return ": it reported ready but has not accepted a connection";
 	return ": it neither reported ready nor accepted a connection";
 }
 
@@ -397,14 +405,14 @@ ready_on_decoy(struct worker *w, const char *address)
 }
 
 static void
-fail_late(struct worker *w, enum gap gap)
+fail_late(struct worker *w, enum gap gap, uint64_t limit_ms)
 {
 	const struct conf_app *conf = w->generation->conf;
 	const char *missing = requirement_missing_address(w);
 	const char *instead = missing ? requirement_new_address(w, missing) : NULL;
 	char limit[32], text[ACTION_TEXT_MAX];
 
-	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
+	units_format_duration_ms(limit_ms, limit, sizeof(limit));
 	if (w->slot->spare)
 		text_format(text, "spare did not listen within %s", limit);
 	else if (instead)
@@ -431,12 +439,42 @@ is_out_of_reach(const struct worker *w)
 	       w->startup.probe_error[0] == '\0';
 }
 
+/* Returns what keeps a replacement from serving as its predecessor did, or GAP_NONE. No assumption
+ * makes up for that. */
+static enum gap
+find_service_gap(const struct worker *w, enum gap gap)
+{
+	bool has_socket =
+	    w->shown.listens || w->shown.takes || (w->shown.signs & SIGN(READY_BY_LISTENING));
+
+	if (!requirement_is_replacement(w))
+		return GAP_NONE;
+	if (gap == GAP_ADDRESS || (gap == GAP_ACCEPT && (w->startup.owed & EVIDENCE_ACCEPT)))
+		return gap;
+	if (sighting_is_required(w))
+		return GAP_ACCEPT;
+	return (w->startup.owed & EVIDENCE_LISTEN) && !has_socket ? GAP_LISTEN : GAP_NONE;
+}
+
+/* ready_assumed comes with the few seconds that PM2 waits for a report, which are too few for a port. */
+static void
+await_service(struct worker *w, enum gap gap)
+{
+	uint64_t limit_ms = w->generation->conf->ready_timeout_ms;
+
+	limit_ms = limit_ms > CORE_LISTEN_MS ? limit_ms : CORE_LISTEN_MS;
+	if (w->app->core->now_us < w->start_us + limit_ms * 1000)
+		worker_arm_ms(w, SERVICE_RETRY_MS);
+	else
+		fail_late(w, gap, limit_ms);
+}
+
 /* ready_timeout is over. */
 static void
 time_out(struct worker *w)
 {
 	const struct conf_app *conf = w->generation->conf;
-	enum gap gap = testplan_gap(w);
+	enum gap gap = testplan_gap(w), service_gap = find_service_gap(w, gap);
 	char limit[32];
 
 	if (migration_is_worker(w)) {
@@ -450,7 +488,11 @@ time_out(struct worker *w)
 		steer_touch(w->app);
 		ready_recall(w);
 		if (w->state == WORKER_STARTING && !timer_is_armed(&w->timer))
-			fail_late(w, gap);
+			fail_late(w, gap, conf->ready_timeout_ms);
+	} else if (service_gap != GAP_NONE && conf->ready_assumed) {
+		await_service(w, service_gap);
+	} else if (service_gap != GAP_NONE && is_out_of_reach(w)) {
+		fail_late(w, service_gap, conf->ready_timeout_ms);
 	} else if (gap == GAP_CHECK && is_out_of_reach(w)) {
 		note_worker(w, NOTE_READY_ASSUMED, true,
 		    "cannot be probed (no check reached it on the shared socket); assuming it is ready");
@@ -462,12 +504,12 @@ time_out(struct worker *w)
 		    limit);
 		become_ready(w);
 	} else {
-		fail_late(w, gap);
+		fail_late(w, gap, conf->ready_timeout_ms);
 	}
 }
 
 static void
-on_settled(struct worker *w)
+on_settled(struct worker *w, bool has_left_socket)
 {
 	const struct generation *g = w->generation;
 	char age[32];
@@ -478,10 +520,17 @@ on_settled(struct worker *w)
 		worker_arm_ms(w, g->conf->ready_timeout_ms);
 		return;
 	}
+	if (has_left_socket) {
+		ready_fail(w, CAUSE_READY_TIMEOUT,
+		    "not ready: it closed and removed the UNIX socket of `listen`, and opened a port "
+		    "instead; give the program that address too (Puma: -b unix://PATH)");
+		return;
+	}
 	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
 	if (w->shown.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
 		note_worker(w, NOTE_READY_ASSUMED, false,
 		    "still running after %s with no readiness signal; assuming it is ready", age);
+	sighting_note_assumption(w);
 	become_ready(w);
 	if (worker_is_lingering(w))
 		settle_arm(w);
@@ -531,11 +580,11 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 	up->sampled_age_us -= starved_us;
 	if (up->wait == WAIT_SETTLE || up->wait == WAIT_LINGER) {
 		if (settle_on_sample(w, ev, window_us, busy_us))
-			on_settled(w);
+			on_settled(w, ev->sampled.has_left_socket);
 	} else if (starved_us >= STARVED_MIN_US) {
 		timer_arm(&c->timers, &w->timer, c->now_us + starved_us);
 	} else if (w->slot->spare) {
-		fail_late(w, GAP_LISTEN);
+		fail_late(w, GAP_LISTEN, w->generation->conf->ready_timeout_ms);
 	} else if (up->wait == WAIT_OFFER) {
 		w->shown.judged = true;
 		restart_probe(w);

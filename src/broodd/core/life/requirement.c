@@ -62,6 +62,12 @@ requirement_is_for_rollout(const struct worker *w)
 }
 
 bool
+requirement_is_replacement(const struct worker *w)
+{
+	return !w->slot->spare && (requirement_is_for_rollout(w) || w->slot->next == w);
+}
+
+bool
 requirement_needs_port(const struct conf_app *conf)
 {
 	return conf->ready == READY_LISTENING || conf->ready == READY_TCP ||

@@ -31,6 +31,8 @@ bool requirement_is_borrowed(const struct worker *w);
 bool requirement_needs_gate(const struct generation *g, unsigned owed);
 /* Returns true if the worker runs the release that a rollout is bringing in. */
 bool requirement_is_for_rollout(const struct worker *w);
+/* Returns true if a rollout has started the worker, or if it is to take over from one that is serving. */
+bool requirement_is_replacement(const struct worker *w);
 /* Returns the set of signs that count under the worker's `ready` setting. */
 unsigned requirement_signs(const struct worker *w);
 

@@ -6,6 +6,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/life/requirement.h"
+#include "broodd/core/life/sighting.h"
 
 enum probe_kind
 testplan_probe(const struct worker *w)
@@ -24,10 +25,10 @@ testplan_probe(const struct worker *w)
 
 /* --- whether it accepts connections ---------------------------------------------------------- */
 
-/* Returns true if an accepted connection would say something about the worker. Node.js and libbrood
- * tell the master themselves, and an Einhorn worker accepts long before its acknowledgment. */
-static bool
-accept_is_evidence(const struct worker *w)
+/* Node.js and libbrood tell the master themselves, and an Einhorn worker accepts long before its
+ * acknowledgment. */
+bool
+testplan_accept_is_evidence(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
@@ -41,7 +42,7 @@ is_testable(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return accept_is_evidence(w) && g->plan.addressable && !w->startup.covered &&
+	return testplan_accept_is_evidence(w) && g->plan.addressable && !w->startup.covered &&
 	       (g->conf->listen_len > 0 || g->offered || w->shown.listens);
 }
 
@@ -59,7 +60,7 @@ must_be_seen(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return is_on_trial(w) && accept_is_evidence(w) && g->conf->listen_len > 0 &&
+	return is_on_trial(w) && testplan_accept_is_evidence(w) && g->conf->listen_len > 0 &&
 	       g->plan.topology != TOPOLOGY_DISPATCHED &&
 	       (!g->plan.addressable || w->startup.covered) &&
 	       (w->shown.signs != 0 || (requirement_is_for_rollout(w) && !w->startup.covered));
@@ -139,8 +140,8 @@ has_only_side_port(const struct worker *w)
 	       !(w->shown.signs & SIGNS_REPORTS);
 }
 
-enum gap
-testplan_gap(const struct worker *w)
+static enum gap
+find_gap(const struct worker *w)
 {
 	unsigned unmet = requirement_unmet(w);
 	enum gap gap;
@@ -159,6 +160,14 @@ testplan_gap(const struct worker *w)
 	if (gap == GAP_NONE && (requirement_awaits_address(w) || has_only_side_port(w)))
 		return GAP_SETTLE;
 	return gap;
+}
+
+enum gap
+testplan_gap(const struct worker *w)
+{
+	enum gap gap = find_gap(w);
+
+	return (gap == GAP_NONE || gap == GAP_SETTLE) && sighting_is_required(w) ? GAP_ACCEPT : gap;
 }
 
 uint64_t

@@ -1,7 +1,8 @@
 /*
  * testplan: how the master can test the requirements that a worker has not met yet. This is the last
  * of the gate's three questions (readiness.h), and its answer depends on the socket plan. A
- * requirement that nothing can test is waived, or replaced by waiting until the worker is idle.
+ * requirement that nothing can test is waived, or replaced by waiting until the worker is idle,
+ * unless the worker replaces one that was seen to serve (sighting.h).
  *
  *   the worker has yet to                     deadline            and then it
  *   ----------------------------------------  ------------------  ---------------
@@ -39,6 +40,8 @@ enum gap {
 enum gap testplan_gap(const struct worker *w);
 /* Returns the probe that the key `ready` asks for, or PROBE_NONE. */
 enum probe_kind testplan_probe(const struct worker *w);
+/* Returns true if an accepted connection would say something about the worker. */
+bool testplan_accept_is_evidence(const struct worker *w);
 /* Returns true if the master should test, from the start, whether the worker accepts connections. */
 bool testplan_tests_at_start(const struct worker *w);
 /* Returns true if the worker has given a sign, and the master should confirm that it accepts. */

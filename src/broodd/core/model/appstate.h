@@ -204,6 +204,8 @@ struct app {
 	bool ordered; /* the head of its operations waits for other apps */
 	struct request **going; /* requests that wait for the app to be gone */
 	size_t going_len;
+	struct request **switching; /* reloads that wait for old workers to stop accepting */
+	size_t switching_len;
 	unsigned doomed; /* the failed deploy that added it, and removes it when it is over; or 0 */
 	struct rollout rollout;
 	struct alarm alarm;

@@ -231,6 +231,7 @@ static const char *const probe_kinds[PROBE_KIND_MAX] = {
     [PROBE_HTTP] = "http",
     [PROBE_HEALTH] = "health",
     [PROBE_READY] = "ready",
+    [PROBE_SHARED] = "shared",
 };
 
 static const char *const shutdown_modes[SHUTDOWN_MODE_MAX] = {

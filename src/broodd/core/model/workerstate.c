@@ -28,6 +28,15 @@ worker_is_steered(const struct worker *w)
 }
 
 bool
+worker_shares_socket(const struct worker *w)
+{
+	const struct socket_plan *plan = &w->generation->plan;
+
+	return !plan->addressable || plan->has_unix_socket ||
+	       addresses_contain(&w->shown.at, ADDRESS_UNIX);
+}
+
+bool
 worker_runs_once(const struct worker *w)
 {
 	return w->generation->conf->restart == RESTART_NEVER && app_is_job(w->app, w->generation);

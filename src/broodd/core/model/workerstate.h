@@ -66,6 +66,7 @@ struct worker_startup {
 	bool covered; /* another worker on its socket would accept the test connection */
 	bool has_clients; /* its queue may hold connections other than its own (acceptqueue.c) */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
+	bool is_opaque; /* the same on a shared socket (sighting.h) */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */
 	pid_t eldest_child; /* the last one that EVENT_SAMPLED has named */
@@ -78,6 +79,8 @@ struct worker_startup {
 struct worker_serving {
 	unsigned probe_failures; /* consecutive failed health checks */
 	bool is_checking; /* a health check is under way */
+	bool has_passed; /* its last health check succeeded */
+	bool was_skipped; /* that check could not run, and the log says so */
 	uint64_t check_since_us; /* its timeout counts from here */
 	unsigned check_ahead; /* clients that are queued ahead of it */
 	uint64_t responded_us; /* when it last reported a response in a long turn of its loop */
@@ -211,6 +214,8 @@ worker_home(const struct worker *w)
 bool worker_serves(const struct worker *w);
 /* Returns true if the master steers connections to a listening socket that only this worker has. */
 bool worker_is_steered(const struct worker *w);
+/* Returns true if the worker may have a socket from which no worker can be steered away. */
+bool worker_shares_socket(const struct worker *w);
 /* Returns how many connections were waiting at the seat of a slot's worker in the last sample. */
 unsigned worker_queue_len(const struct worker *w);
 /* Returns true if the worker runs a job that must not be begun anew, such as a migration. */

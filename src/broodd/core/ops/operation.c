@@ -532,6 +532,25 @@ end_removal(struct app *a, struct op *op)
 		app_remove(a, deploy);
 }
 
+/* On a shared socket, an old worker gets new clients until it is asked or signaled to stop. */
+static bool
+has_accepting_old_worker(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
+			if (w->state == WORKER_DRAINING && w->step < LEAVE_ASKED &&
+			    w->generation != a->generation && worker_shares_socket(w))
+				return true;
+	return false;
+}
+
+void
+operation_answer_switched(struct app *a)
+{
+	if (a->switching_len > 0 && !has_accepting_old_worker(a))
+		request_settle_all(a->core, &a->switching, &a->switching_len, false, "");
+}
+
 void
 operation_end(struct app *a, struct op *op)
 {
@@ -550,5 +569,9 @@ operation_end(struct app *a, struct op *op)
 		rollback_forget(a);
 	if (op->step.stage == STAGE_NONE)
 		rollback_settle(a);
+	/* Only the reply waits, so that the next operation can begin. Without memory it goes out now. */
+	if (op->kind == OP_RELOAD && !failed && has_accepting_old_worker(a))
+		for (size_t i = 0; i < op->requests_len; i++)
+			(void)request_add(&a->switching, &a->switching_len, op->requests[i]);
 	opqueue_end_head(a, failed, text);
 }

@@ -20,6 +20,8 @@ bool operation_is_over(struct app *a, struct op *op);
 bool operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_TEXT_MAX]);
 /* Ends the operation, which is over, and answers with the state of the slots. */
 void operation_end(struct app *a, struct op *op);
+/* Answers the reloads that have ended, once no old worker accepts new clients. */
+void operation_answer_switched(struct app *a);
 /* Returns true, with the cause in text, if a slot has failed to start for CORE_PATIENCE_MS by its next attempt. */
 bool operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX]);
 /* Takes or drops the target of a start that is about to begin. */

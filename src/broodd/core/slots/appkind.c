@@ -154,11 +154,13 @@ void
 appkind_listens(struct worker *w, const char *address)
 {
 	const struct core *c = w->app->core;
-	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
+	const struct conf_app *conf = w->generation->conf;
+	bool is_in_time = c->now_us <= w->start_us + conf->ready_timeout_ms * 1000 ||
+	                  (conf->ready_assumed && w->state == WORKER_STARTING);
 
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
 	 * there, too, and could not do so in time. A worker with a decoy cannot get ready without one. */
-	if (address && (c->now_us <= w->start_us + timeout_us || worker_find_decoy(w, address)))
+	if (address && (is_in_time || worker_find_decoy(w, address)))
 		addresses_add(&w->shown.at, address);
 	w->shown.listens = true;
 	if (worker_serves(w))

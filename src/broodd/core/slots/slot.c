@@ -15,6 +15,7 @@
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/ownport.h"
+#include "broodd/core/life/sighting.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/life/requirement.h"
@@ -217,6 +218,7 @@ void
 slot_start_over(struct slot *s, struct generation *g, enum cause cause, const char *reason)
 {
 	ownport_sample(s->current);
+	sighting_test_old(s->current);
 	if (s->next)
 		worker_leave(s->next, cause, reason, false);
 	if (s->current)
@@ -237,6 +239,7 @@ slot_replace(struct slot *s, struct generation *g)
 	if (!w)
 		return false;
 	s->next = w;
+	sighting_test_old(s->current);
 	return true;
 }
 

@@ -47,7 +47,8 @@ only_awaits_retry(const struct app *a)
 static const char *
 why_app_is_busy(const struct app *a)
 {
-	if ((a->ops && !only_awaits_retry(a)) || a->rollout.state != ROLLOUT_NONE)
+	if ((a->ops && !only_awaits_retry(a)) || a->rollout.state != ROLLOUT_NONE ||
+	    a->switching_len > 0)
 		return "an operation is in progress";
 	if (a->wanted == APP_GO)
 		return "an app is being removed";

@@ -1,0 +1,125 @@
+/*
+ * Decides which workers on a shared socket are tested, and what the result means for their slot.
+ */
+#include "broodd/core/life/sighting.h"
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/life/readiness.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/life/testplan.h"
+
+static bool
+is_on_shared_socket(const struct worker *w)
+{
+	return worker_shares_socket(w) && testplan_accept_is_evidence(w) &&
+	       w->generation->plan.topology != TOPOLOGY_DISPATCHED;
+}
+
+static bool
+is_server(const struct worker *w)
+{
+	return w->generation->conf->listen_len > 0 || w->shown.listens || w->shown.takes;
+}
+
+/* The other values of `ready` name the only evidence that the user wants. */
+static bool
+is_unseen_replacement(const struct worker *w)
+{
+	enum conf_ready ready = w->generation->conf->ready;
+
+	return w->state == WORKER_STARTING && requirement_is_replacement(w) &&
+	       (ready == READY_AUTO || ready == READY_TCP || ready == READY_HTTP) &&
+	       is_on_shared_socket(w) && !(evidence_shown(w, 0) & EVIDENCE_ACCEPT) &&
+	       !w->startup.is_opaque;
+}
+
+/* A changed command may be a job, which ignores the offered socket. */
+bool
+sighting_is_required(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return is_unseen_replacement(w) && (w->slot->evidence & EVIDENCE_ACCEPT) &&
+	       (is_server(w) || (g->offered && w->slot->lineage == g->lineage));
+}
+
+static struct worker *
+find_starting(const struct slot *s)
+{
+	struct worker *w = s->next ? s->next : s->current;
+
+	return w && w->ready_us == 0 ? w : NULL;
+}
+
+bool
+sighting_is_wanted(const struct worker *w)
+{
+	if (w->ready_us == 0)
+		return sighting_is_required(w);
+	return find_starting(w->slot) && !(w->slot->evidence & EVIDENCE_ACCEPT);
+}
+
+static void
+start_test(struct worker *w)
+{
+	action_push_worker(w, ACTION_PROBE)->probe.kind = PROBE_SHARED;
+}
+
+void
+sighting_test_old(struct worker *old)
+{
+	if (worker_serves(old) && is_on_shared_socket(old) &&
+	    (is_server(old) || old->generation->offered) &&
+	    !(old->slot->evidence & EVIDENCE_ACCEPT))
+		start_test(old);
+}
+
+void
+sighting_test_new(struct worker *w)
+{
+	if (sighting_is_required(w))
+		start_test(w);
+}
+
+/* The gate has already logged its other assumptions. */
+void
+sighting_note_assumption(struct worker *w)
+{
+	if (is_unseen_replacement(w) && is_server(w) && w->shown.signs != 0 &&
+	    w->generation->conf->ready == READY_AUTO && !w->startup.untestable)
+		note_worker(w, NOTE_READY_ASSUMED, false,
+		    "assuming that it accepts connections; brood could not see that for the old "
+		    "worker either");
+}
+
+static void
+record_old(const struct worker *old)
+{
+	struct worker *w = find_starting(old->slot);
+
+	if (evidence_of_slot(old->slot, old->generation) == 0)
+		return; /* another command has taken the slot since */
+	old->slot->evidence |= EVIDENCE_ACCEPT;
+	if (w)
+		ready_recall(w);
+}
+
+void
+sighting_on_result(struct worker *w, const struct event *ev)
+{
+	if (w->ready_us != 0 && ev->probed.ok)
+		record_old(w);
+	if (!sighting_is_required(w))
+		return;
+	if (ev->probed.ok) {
+		w->shown.accepted = true;
+		w->shown.signs |= requirement_signs(w) & SIGN(READY_BY_ACCEPT);
+	} else {
+		note_worker(w, NOTE_READY_ASSUMED, true,
+		    "assuming that it accepts connections, because %s", ev->probed.what);
+		w->startup.is_opaque = true;
+	}
+	ready_recall(w);
+}

@@ -1,0 +1,102 @@
+/*
+ * Chooses among the listeners of a launch, by what the worker was given and what it has leased.
+ */
+#include "broodd/probe/aim.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/ports.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/eventloop.h"
+
+bool
+aim_take(struct loop *l, worker_id worker, struct aim *ret)
+{
+	const struct worker *w = core_find_worker(l->core, worker);
+	const struct launch *la = w ? w->generation->launch : NULL;
+	const struct proc *proc = procs_find(l, worker);
+
+	if (!w || w->pid == 0 || !la)
+		return false;
+	*ret = (struct aim){.worker = w, .conf = w->generation->conf};
+	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++) {
+		const struct listener *ls = la->listeners[i];
+		/* An earlier worker may have opened a port that this one does not use. */
+		bool is_unused = launch_is_given(la, i)
+		                     ? ls == la->offer && appkind_ignores_offer(w)
+		                     : proc && proc->leases && !ports_find(proc, ls);
+
+		if (ls->kind == LISTEN_TCP && ls->shape == LISTENER_STEERED && !is_unused)
+			ret->listener = ls;
+	}
+	return true;
+}
+
+int
+aim_awaits(const struct worker *w, const struct listener *ls)
+{
+	struct stat st;
+
+	if (fstat(listener_fd(ls, worker_home(w), w->seat), &st) != 0)
+		return -errno;
+	return eventloop_awaits(w->pid, st.st_ino);
+}
+
+const struct listener *
+aim_find_tcp(struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct proc *proc = procs_find(l, w->id);
+
+	for (size_t i = 0; proc && i < la->listeners_len; i++) {
+		const struct listener *ls = la->listeners[i];
+
+		if (ls->kind != LISTEN_TCP)
+			continue;
+		if (ports_find(proc, ls))
+			return ls;
+		if (launch_is_given(la, i) && (ls != la->offer || aim_awaits(w, ls) > 0))
+			return ls;
+	}
+	return NULL;
+}
+
+static bool
+is_shared(const struct listener *ls)
+{
+	return ls && ls->kind != LISTEN_UDP && ls->shape != LISTENER_STEERED;
+}
+
+size_t
+aim_list_shared(
+    struct loop *l, const struct worker *w, const struct listener *ret[CONF_LISTENERS_MAX])
+{
+	const struct launch *la = w->generation->launch;
+	const struct proc *proc = procs_find(l, w->id);
+	size_t len = 0;
+
+	for (size_t i = 0; i < la->app->listen_len && i < la->listeners_len; i++)
+		if (is_shared(la->listeners[i]))
+			ret[len++] = la->listeners[i];
+	for (const struct lease *at = proc ? proc->leases : NULL; at && len == 0; at = at->next)
+		if (is_shared(at->listener) && ports_address(at))
+			ret[len++] = at->listener;
+	if (len == 0 && is_shared(la->offer) && w->generation->offered && !w->shown.listens)
+		ret[len++] = la->offer;
+	return len;
+}
+
+/* A port that cannot be shared has no lease, but is among the worker's addresses. */
+bool
+aim_has_closed_ports(struct loop *l, const struct worker *w)
+{
+	const struct proc *proc = procs_find(l, w->id);
+
+	return proc && proc->has_closed_port && !proc->leases && w->shown.at.len == 0 &&
+	       !w->shown.takes && w->generation->conf->listen_len == 0;
+}

@@ -1,0 +1,37 @@
+/*
+ * aim: which of a worker's sockets a check is about.
+ */
+#ifndef BROOD_PROBE_AIM_H
+#define BROOD_PROBE_AIM_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "broodd/core/event.h"
+#include "lib/conf/conf.h"
+
+struct listener;
+struct loop;
+struct worker;
+
+/* The target of one attempt. The pointers are valid until the core's next step. */
+struct aim {
+	const struct worker *worker;
+	const struct conf_app *conf;
+	const struct listener *listener; /* steered; NULL if the worker cannot be addressed */
+};
+
+/* Fills *ret. Returns false if the worker is gone. */
+bool aim_take(struct loop *l, worker_id worker, struct aim *ret);
+/* Returns the first TCP listener that the worker may be using by now, or NULL. */
+const struct listener *aim_find_tcp(struct loop *l, const struct worker *w);
+/* Stores the TCP and UNIX listeners where the worker should accept clients and that are not steered: those of
+ * `listen`, or else the first that it has opened, or else the offered one. Returns how many there are. */
+size_t aim_list_shared(
+    struct loop *l, const struct worker *w, const struct listener *ret[CONF_LISTENERS_MAX]);
+/* Returns true if the worker had opened ports through the master, and has closed them all. */
+bool aim_has_closed_ports(struct loop *l, const struct worker *w);
+/* Returns what eventloop_awaits() says about the worker and its socket of ls. */
+int aim_awaits(const struct worker *w, const struct listener *ls);
+
+#endif
