@@ -205,7 +205,7 @@ judge_stop(struct sim *s, const struct proc *p, const struct action *a)
 	    w->step != LEAVE_SIGNALLED || !p->cut || s->core->shutdown >= SHUTDOWN_QUICK ||
 	    s->now >= w->drain.started_us + conf->stop_timeout_ms * MS / 2)
 		return;
-	if (!p->emptied)
+	if (!p->emptied && w->generation->plan.addressable)
 		wrong(s, "a stop signal while connections wait at the worker's seat");
 	if (!p->quiet && (conf->drain == DRAIN_QUIET ||
 	                     (conf->drain == DRAIN_AUTO && !w->speaks && !p->launch->node)))

@@ -13,6 +13,7 @@
 #include "machine.h"
 #include "programs.h"
 #include "responses.h"
+#include "sharedsocket.h"
 
 /* Returns true if the system refuses the next process, now or for a while. */
 static bool
@@ -116,6 +117,7 @@ on_signal_action(struct sim *s, const struct action *a)
 		return;
 	}
 	judge_stop(s, p, a);
+	p->is_signaled = true;
 	if (a->signal.signal == SIGKILL) {
 		if (!p->unkillable)
 			plan_exit(s, i, rnd(s, 5) * MS, 0, SIGKILL);
@@ -288,6 +290,10 @@ on_probe(struct sim *s, const struct action *a)
 
 	if (!p || a->probe.kind == PROBE_NONE)
 		return;
+	if (p->launch->is_shared) {
+		shared_on_probe(s, (int)(p - s->procs), a->probe.kind);
+		return;
+	}
 	in_us = (1 + rnd(s, 300)) * MS;
 	if (p->stalls_to > s->now + in_us)
 		in_us = p->stalls_to - s->now;
@@ -470,6 +476,7 @@ on_reply(struct sim *s, const struct action *a)
 		s->answered[a->reply.request % REQUESTS_MAX] = true;
 	s->answered_count++;
 	s->answered_now = true;
+	shared_judge_reply(s, a);
 }
 
 static void

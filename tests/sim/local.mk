@@ -22,6 +22,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/releases.c tests/sim/releases.h \
 	tests/sim/responses.c tests/sim/responses.h \
 	tests/sim/saved.c tests/sim/saved.h \
+	tests/sim/sharedsocket.c tests/sim/sharedsocket.h \
 	tests/sim/sim.c tests/sim/sim.h \
 	tests/sim/state_rules.c tests/sim/state_rules.h \
 	tests/sim/step.c tests/sim/step.h \

@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "sharedsocket.h"
+
 void
 plan_exit(struct sim *s, int i, uint64_t in_us, int code, int sig)
 {
@@ -166,6 +168,10 @@ plan_life(struct sim *s, int i)
 	struct event ev;
 	uint64_t boot = (1 + rnd(s, 400)) * MS;
 
+	if (p->launch->is_shared) {
+		shared_plan_life(s, i);
+		return;
+	}
 	p->speaks = chance(s, 50);
 	if (!s->is_quiet && chance(s, 25)) {
 		p->stalls_from = s->now + boot + rnd(s, 3000) * MS;

@@ -12,6 +12,7 @@
 #include "liveness.h"
 #include "operator.h"
 #include "releases.h"
+#include "sharedsocket.h"
 #include "takeover.h"
 #include "timeline.h"
 #include "traffic.h"
@@ -163,6 +164,16 @@ live_with_overwrite(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_shared_socket(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run on a shared socket begins");
+	live_on_shared_socket(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -174,6 +185,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_late_failure(seed, cov, log);
 	if (!what && seed % 20 == 4)
 		return live_with_overwrite(seed, cov, log);
+	if (!what && seed % 20 == 6)
+		return live_with_shared_socket(seed, cov, log);
 	if (what || seed % 10 != 1)
 		return what;
 	what = live_with_outages(seed, BOOT_NONE, served, cov, log);

@@ -64,6 +64,10 @@ struct launch {
 	uint64_t responses; /* of all its workers */
 	enum manner manner;
 	const char *address; /* where it listens, if it binds */
+	bool is_shared; /* a server of sharedsocket.c, to which the next members apply */
+	bool notifies; /* it sends READY=1 when it listens */
+	bool binds_late; /* it listens after loading its app, and not before */
+	uint64_t loads_us;
 	struct conf_app conf;
 };
 
@@ -79,6 +83,8 @@ struct proc {
 	bool stood_by; /* before this step it was waiting for a new release to prove itself */
 	unsigned seat;
 	uint64_t born_at, load_us; /* it is busy loading for so long */
+	uint64_t accepts_at; /* on a shared socket; 0 = it has not started yet */
+	bool is_signaled;
 	unsigned slowdown; /* it gets one in so many microseconds of a CPU */
 	uint64_t stalls_from, stalls_to; /* takes nothing, answers no ping */
 	uint64_t word_us; /* says so often by itself that it is alive; 0 = never */
@@ -351,6 +357,9 @@ struct sim {
 	unsigned room; /* processes that the system has room for; 0 = for all */
 	bool is_small; /* the machine has memory only for the slots and extra_workers */
 	unsigned extra_workers;
+	struct {
+		const struct launch *serving, *offered; /* NULL: no reload is waiting */
+	} shared; /* sharedsocket.c */
 };
 
 /* Fails the simulation. Only the first failure is kept; `what` must be a static string, and is
