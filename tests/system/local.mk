@@ -69,6 +69,7 @@ long_system_tests = \
 	tests/system/326-translations.bats \
 	tests/system/121-probe.bats \
 	tests/system/302-unsteered.bats \
+	tests/system/303-shared-sockets.bats \
 	tests/system/076-faults-w.bats \
 	tests/system/020-notify.bats \
 	tests/system/215-unix-servers.bats \
@@ -88,6 +89,7 @@ long_system_tests = \
 	tests/system/185-hooks.bats \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
+	tests/system/304-verdicts.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/232-recipes-hosts.bats \
 	tests/system/110-ring.bats \

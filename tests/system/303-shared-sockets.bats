@@ -1,0 +1,178 @@
+# On a socket that all workers share, a reload succeeds only if the new release accepts connections, and returns
+# only once the old one has stopped accepting.
+
+load ../lib/common
+load ../lib/state
+
+setup() {
+	common_setup
+	need curl jq python3
+	export BROOD_STEER_SWAP=no
+	# Like gunicorn, it listens before it loads its release. The argument says how it waits for clients.
+	cat > server.py << 'END'
+import contextlib, os, select, socket, sys, threading, time
+way, where = sys.argv[1:]
+if where.isdigit():
+    listener = socket.create_server(("127.0.0.1", int(where)))
+else:
+    with contextlib.suppress(OSError):
+        os.unlink(where)
+    listener = socket.create_server(where, family=socket.AF_UNIX)
+if way == "edge":
+    events = select.epoll()
+    events.register(listener, select.EPOLLIN | select.EPOLLET)
+release = open("release").read().strip()
+while release == "hangs":
+    time.sleep(1)
+def serve(client):
+    with client, contextlib.suppress(OSError):
+        request = client.recv(4096)
+        if not request:
+            open("tested", "w").close()
+        if b"/hold" in request:
+            open("holding", "w").close()
+            while os.path.exists("holding"):
+                time.sleep(0.02)
+        client.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + release.encode())
+listener.setblocking(way in ("thread", "serial"))
+while True:
+    try:
+        client = listener.accept()[0]
+    except BlockingIOError:
+        # The new release is so slow to wake up that the old one wins every connection.
+        events.poll()
+        time.sleep(0.02 if release == "new" else 0)
+        continue
+    serve(client) if way == "serial" else threading.Thread(target=serve, args=[client]).start()
+END
+	echo old > release
+}
+
+# start_web WAY ADDRESS [KEY...]: ADDRESS is a port or a path.
+start_web() {
+	WHERE=$2
+	KEYS=('[app:web]' "command = python3 server.py $1 $2" "directory = $T" 'workers = 1' 'stop_timeout = 1h' "${@:3}")
+	write_conf < <(printf '%s\n' "${KEYS[@]}")
+	start_master
+	retry_until 60 answer_is old
+}
+
+ask() {
+	if [[ $WHERE == /* ]]; then
+		curl -s --max-time 300 --unix-socket "$WHERE" "http://localhost$1"
+	else
+		curl -s --max-time 300 "http://127.0.0.1:$WHERE$1"
+	fi
+}
+
+answer_is() {
+	for _ in {1..8}; do
+		[ "$(ask /)" = "$1" ] || return 1
+	done
+}
+
+hold_connection() {
+	ask /hold > answer 3>&- &
+	CLIENT=$!
+	PIDS+=("$CLIENT")
+	retry_until 60 test -e holding
+}
+
+# Only the hanging release gets the short timeout.
+refuses_hanging_release() {
+	echo hangs > release
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready_timeout = 3s')
+	run -1 ctl reload web
+	[[ $output == *"not ready within 3s"*"the previous version is still running"* ]]
+}
+
+takes_good_release() {
+	echo new > release
+	write_conf < <(printf '%s\n' "${KEYS[@]}")
+	run -0 ctl reload web
+	[[ $output != *assuming* ]]
+	retry_until 60 left_all
+	answer_is new
+}
+
+@test "a release that listens on a shared port and then hangs is refused" {
+	start_web thread "$PORT"
+	refuses_hanging_release
+	answer_is old
+	takes_good_release
+	stop_master
+}
+
+@test "so is one on a UNIX socket, with or without listen" {
+	unset BROOD_STEER_SWAP
+	for key in '' "listen = unix:$T/web.sock"; do
+		echo old > release
+		start_web thread "$T/web.sock" "$key"
+		refuses_hanging_release
+		answer_is old
+		takes_good_release
+		stop_master
+	done
+}
+
+@test "so is one that no HTTP check reaches" {
+	start_web thread "$PORT" 'ready = http:/'
+	refuses_hanging_release
+	answer_is old
+	stop_master
+}
+
+@test "an old worker that is busy with a client counts as serving" {
+	start_web serial "$PORT"
+	hold_connection
+	refuses_hanging_release
+	rm holding
+	wait "$CLIENT"
+	[ "$(< answer)" = old ]
+	stop_master
+}
+
+@test "an edge-triggered registration is no evidence, and a slow worker gets its test connection" {
+	start_web edge "$PORT"
+	refuses_hanging_release
+	answer_is old
+	takes_good_release
+	[ -e tested ]
+	stop_master
+}
+
+@test "a reload returns only after the old worker has stopped accepting" {
+	start_web thread "$PORT"
+	hold_connection
+	echo new > release
+	spawn ctl reload web
+	retry_until 60 logged 'generation 2 serves'
+	ctl status > /dev/null # a reply that was due has gone out by now
+	run ! ended "$SPAWNED"
+	rm holding
+	wait "$SPAWNED"
+	retry_until 60 left_all
+	answer_is new
+	stop_master
+}
+
+@test "the command says so if neither worker could be seen to accept" {
+	echo hangs > release
+	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py thread $PORT" "directory = $T" 'workers = 1')
+	start_master
+	run -0 ctl reload web
+	[[ $output == *"assuming that it accepts connections"* ]]
+	stop_master
+}
+
+@test "a start fails if the program drops the UNIX socket of listen for a port" {
+	cat > other.py <<- END
+		import os, signal, socket
+		listener = socket.create_server(("127.0.0.1", $PORT))
+		os.close(3)
+		os.unlink("web.sock")
+		signal.pause()
+	END
+	run -1 brood start -a web -n 1 -l "unix:$T/web.sock" -- python3 other.py
+	[[ $output == *"closed and removed the UNIX socket"* && $output != *"serves unix"* ]]
+}
