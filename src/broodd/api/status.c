@@ -628,14 +628,6 @@ put_log_error(json_t *app, const struct ctl_context *ctx, const struct app *a)
 	json_put(app, "log_error", o);
 }
 
-/* A skipped check is not scheduled again, and one that is under way may be the first, or may be hanging. */
-static bool
-passed_last_check(const struct worker *w)
-{
-	return w->serving.check_since_us != 0 && !w->serving.is_checking &&
-	       w->serving.probe_failures == 0 && timer_is_armed(&w->probe);
-}
-
 /* Returns true if workers are serving, and each one passed its last health check. */
 static bool
 passes_checks(const struct app *a)
@@ -647,7 +639,7 @@ passes_checks(const struct app *a)
 
 		if (!w || !worker_serves(w))
 			continue;
-		if (!passed_last_check(w))
+		if (!w->serving.has_passed)
 			return false;
 		passed++;
 	}
