@@ -141,7 +141,12 @@ is_draining() {
 	[ "$(json_of '.apps[0].leaving' status)" = 1 ]
 }
 
-# The request ends only when the test has seen that the old worker outlived the reload.
+# The command itself returns later, when the old worker stops accepting.
+has_rolled_out() {
+	[[ $(ctl events) == *"generation 2 serves"* ]] && is_draining
+}
+
+# The request ends only when the test has seen that the old worker outlived the rollout.
 @test "a reload waits for a request in flight, with and without listen" {
 	local client listen
 	cat > app.py << 'END'
@@ -167,9 +172,10 @@ END
 		ask > answer 3>&- &
 		client=$!
 		retry_until 20 test -e begun
-		ctl reload web
-		is_draining
+		spawn ctl reload web
+		retry_until 60 has_rolled_out
 		touch finish
+		wait "$SPAWNED"
 		wait "$client"
 		[ "$(cat answer)" = "done" ]
 		ctl shutdown
@@ -293,8 +299,10 @@ END
 	client=$!
 	PIDS+=("$client")
 	retry_until 20 test -e begun
-	ctl reload
+	spawn ctl reload
+	retry_until 60 has_rolled_out
 	touch reloaded
+	wait "$SPAWNED"
 	wait "$client"
 	[ "$(cat answer)" = "done" ]
 	ctl shutdown
