@@ -452,9 +452,17 @@ START_TEST(one_request_needs_no_handle)
 }
 END_TEST
 
+static void
+never_due(struct brood_loop *loop, void *arg)
+{
+	(void)loop, (void)arg;
+	abort();
+}
+
 START_TEST(a_silent_connection_is_forgotten_although_a_child_has_its_socket)
 {
 	struct bed b;
+	brood_id timer;
 	int fd, copy;
 
 	bed_open(&b, &(struct brood_http_options){.header_ms = 1});
@@ -462,7 +470,11 @@ START_TEST(a_silent_connection_is_forgotten_although_a_child_has_its_socket)
 	ck_assert(uv_loop_alive(brood_uv(b.loop)));
 	BED_UNTIL(&b, b.n_closed == 1);
 	bed_say(&b, fd, LAST_GET);
-	turn_for(&b, 0.02);
+	/* libuv does not poll unless something keeps the loop alive. */
+	timer = brood_set_timeout(b.loop, 3600000, never_due, NULL);
+	bed_turn(&b);
+	bed_turn(&b);
+	brood_unref(b.loop, timer);
 	ck_assert_uint_eq(b.n_handled, 0);
 	ck_assert(!uv_loop_alive(brood_uv(b.loop)));
 	(void)close(copy);
