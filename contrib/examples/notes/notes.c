@@ -15,6 +15,7 @@
 #include <brood.h>
 #include <curl/curl.h>
 #include <jansson.h>
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 #include <sqlite3.h>
@@ -225,6 +226,7 @@ call_webhook(void *body)
 		(void)fprintf(stderr, "notes: webhook: %s\n", curl_easy_strerror(code));
 	curl_easy_cleanup(curl);
 	curl_slist_free_all(headers);
+	OPENSSL_thread_stop(); /* a pool thread may outlive OpenSSL's cleanup at exit */
 	return code == CURLE_OK ? 0 : -EIO;
 }
 
