@@ -1,7 +1,8 @@
 """Measures how long clients wait for a busy server, under brood and under the server's usual master.
 
 Needs brood and broodd in PATH. A server or master that is not installed is left out. The exit status
-is 1 if a server does not start or a request fails. README describes the method.
+is 1 if a server does not start or a request fails. WORKERS in the environment changes the number of
+workers from 4. README describes the method.
 """
 import argparse
 import asyncio
@@ -22,7 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
-WORKERS = 4
+WORKERS = int(os.environ.get("WORKERS", 4))
 TIMEOUT_S = 60
 SETTLE_S = 2  # for the master's startup checks
 BROOD = "brood run -n {workers} -- "
