@@ -675,7 +675,7 @@ static const struct {
         "command = ./venv/bin/python x.py\nPYTHONUNBUFFERED = 1"},
     {"script: 'x.sh'", "command = bash x.sh"},
     {"script: 'x.tsx'", "command = bun x.tsx"},
-    {"script: 'x.ts'", "command = node x.ts"}, /* Bun is not installed */
+    {"script: 'x.ts'", NODE "x.ts"}, /* Bun is not installed */
     {"script: 'x.js', interpreter: 'node@18.1.0'", NODE "x.js\nnote interpreter"},
     {"script: 'x.js', interpreter: '/opt/node/bin/node', instances: 2",
         "command = /opt/node/bin/node --enable-source-maps x.js\nworkers = 2\n" CLUSTER},
