@@ -94,6 +94,26 @@ END
 	judges_releases 'npm start'
 }
 
+@test "behind npm, a UNIX socket that precedes the port stays private" {
+	need node npm
+	CURL=("http://127.0.0.1:$PORT/")
+	echo '{"scripts": {"start": "node app.js"}}' > package.json
+	for path in "'$T/ipc.sock'" "'$T/' + require('crypto').randomBytes(4).toString('base64url')"; do
+		write_node_app "const path = $path, net = require('net');
+			fs.rmSync(path, {force: true});
+			net.createServer((client) => client.end(release)).listen(path, () =>
+				net.connect(path).on('data', (text) => text == release && listen($PORT, '127.0.0.1')));"
+		brood start -a web -n 1 -- npm start
+		for release in 1 2 3; do
+			retry_until 60 answer_is "$(< release)"
+			echo "$release" > release
+			ctl reload web
+			retry_until 60 left_all
+		done
+		brood delete web
+	done
+}
+
 @test "ready_assumed waives the report, and waits for the port" {
 	need node
 	CURL=("http://127.0.0.1:$PORT/")

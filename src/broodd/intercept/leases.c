@@ -63,6 +63,15 @@ descends_from(const struct proc *p, pid_t pid, pid_t ancestor)
 	return false;
 }
 
+/* Behind npm, a UNIX socket is the server's address only if no TCP port follows. One that an earlier
+ * release has served on stays an address. */
+static bool
+is_internal(const struct launch *la, const struct lease *old, const struct lease *added)
+{
+	return la->runtimes.is_package_runner && old->listener->kind == LISTEN_UNIX &&
+	       old->listener->refs == 1 && added->listener->kind == LISTEN_TCP;
+}
+
 /* Compares the new lease with the worker's older ones: a helper may listen before its parent does. */
 static void
 mark_helpers(struct proc *p, struct launch *la, struct lease *added)
@@ -71,10 +80,12 @@ mark_helpers(struct proc *p, struct launch *la, struct lease *added)
 		if (is_asked(added) && descends_from(p, added->pid, old->pid)) {
 			added->is_helpers = true;
 		} else if (is_asked(old) && !old->is_helpers &&
-		           descends_from(p, old->pid, added->pid)) {
+		           (descends_from(p, old->pid, added->pid) || is_internal(la, old, added))) {
 			launch_prefer_listener(la, added->listener, old->listener);
 			ports_forget(p, old);
 			old->is_helpers = true;
+			/* The next worker binds the path itself. */
+			old->listener->is_lost |= is_internal(la, old, added);
 		}
 	}
 }
