@@ -49,6 +49,13 @@ accepts(worker_id w)
 	take(&ev);
 }
 
+static void
+is_sighted(worker_id w)
+{
+	take(&(struct event){
+	    .kind = EVENT_PROBED, .worker = w, .probed = {.kind = PROBE_SHARED, .ok = true}});
+}
+
 static const struct worker *
 current(unsigned slot)
 {
@@ -608,6 +615,7 @@ START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
 	ck_assert_int_eq(current(0)->id, 1);
 	if (_i) {
 		listens(2, "tcp:*:3000");
+		is_sighted(2);
 	} else {
 		later(60 * SEC - CORE_SHOW_MS * MS);
 		ck_assert_ptr_nonnull(
@@ -651,6 +659,7 @@ START_TEST(program_may_move_when_its_configuration_says_so)
 	later(10 * SEC);
 	ck_assert_int_eq(current(0)->id, 1); /* it has to listen somewhere */
 	listens(2, "tcp:*:4000");
+	is_sighted(2);
 	later(CORE_SHOW_MS * MS);
 	ck_assert_int_eq(current(0)->id, 2);
 	exited(1, 0, 0);

@@ -15,7 +15,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/deploy/deploy.h"
 #include "broodd/core/life/health.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/life/readiness.h"
 #include "broodd/core/life/oom.h"
 #include "broodd/core/ops/operation.h"
 #include "broodd/core/ops/opqueue.h"
@@ -495,7 +495,7 @@ on_worker_event(struct worker *w, const struct event *ev)
 	if (ev->kind == EVENT_PROBED && ev->probed.kind == PROBE_HEALTH)
 		health_on_result(w, ev);
 	else if (ev->kind == EVENT_PROBED && ev->probed.kind == PROBE_SHARED)
-		sighting_on_result(w, ev);
+		ready_on_sighting(w, ev);
 	else if (ev->kind == EVENT_BLOCKED)
 		progress_on_blocked(w, ev->blocked.is_blocked);
 	else

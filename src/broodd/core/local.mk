@@ -43,8 +43,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/requirement.h \
 	src/broodd/core/life/settle.c \
 	src/broodd/core/life/settle.h \
-	src/broodd/core/life/sighting.c \
-	src/broodd/core/life/sighting.h \
 	src/broodd/core/life/spawn.c \
 	src/broodd/core/life/spawn.h \
 	src/broodd/core/life/stall.c \
@@ -112,6 +110,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/sockets/portpolicy.h \
 	src/broodd/core/sockets/progress.c \
 	src/broodd/core/sockets/progress.h \
+	src/broodd/core/sockets/sighting.c \
+	src/broodd/core/sockets/sighting.h \
 	src/broodd/core/sockets/steeringset.c \
 	src/broodd/core/sockets/steeringset.h
 

@@ -47,7 +47,7 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/core/life/health.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"

@@ -9,7 +9,7 @@
 
 #include "broodd/balance/balance.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/loop/loop.h"

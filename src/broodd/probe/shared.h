@@ -1,6 +1,6 @@
 /*
  * shared: PROBE_SHARED, which finds out whether a worker accepts connections on a socket that other workers
- * read too. core/life/sighting.h decides who is tested, and for how long.
+ * read too. core/sockets/sighting.h decides who is tested, and for how long.
  *
  * The evidence is a process of the worker that is waiting on that very socket, or that holds a connection from
  * it. The first shows an idle server and the second a busy one, and neither disturbs anybody.

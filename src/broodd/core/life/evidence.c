@@ -22,6 +22,17 @@ evidence_shown(const struct worker *w, unsigned counted)
 	return shown;
 }
 
+/* Node.js and libbrood tell the master themselves, and an Einhorn worker accepts long before its
+ * acknowledgment. */
+bool
+evidence_includes_accept(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return !g->plan.asks_to_listen && !g->epollsets &&
+	       !(g->plan.acks_startup && (w->startup.owed & EVIDENCE_REPORT));
+}
+
 unsigned
 evidence_of_slot(const struct slot *s, const struct generation *g)
 {

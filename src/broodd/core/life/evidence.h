@@ -10,6 +10,8 @@
 #ifndef BROOD_CORE_EVIDENCE_H
 #define BROOD_CORE_EVIDENCE_H
 
+#include <stdbool.h>
+
 #include "broodd/core/event.h"
 
 struct generation;
@@ -35,6 +37,8 @@ enum evidence {
 
 /* Returns the bits that the worker has shown. `counted` is the set of signs that earn EVIDENCE_SIGN. */
 unsigned evidence_shown(const struct worker *w, unsigned counted);
+/* Returns true if an accepted connection would say something about the worker. */
+bool evidence_includes_accept(const struct worker *w);
 /* Adds what a serving worker has shown to the evidence of its slot. */
 void evidence_record(const struct worker *w);
 /* Returns what the workers of g's lineage have shown in the slot, or 0 if none has served there. */

@@ -22,7 +22,7 @@
 #include "broodd/core/slots/relink.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/life/settle.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/stall.h"
 #include "broodd/core/sockets/steeringset.h"
@@ -294,6 +294,15 @@ ready_on_tested(struct worker *w, const struct event *ev)
 		w->shown.signs |= requirement_signs(w) & SIGN(by);
 		ready_recall(w);
 	}
+}
+
+void
+ready_on_sighting(struct worker *w, const struct event *ev)
+{
+	struct worker *starting = sighting_on_result(w, ev);
+
+	if (starting)
+		ready_recall(starting);
 }
 
 void

@@ -38,6 +38,8 @@ void ready_fail(struct worker *w, enum cause cause, const char *reason);
 void ready_on_report(struct worker *w, enum ready_by by);
 /* EVENT_PROBED, for a worker that starts. */
 void ready_on_tested(struct worker *w, const struct event *ev);
+/* EVENT_PROBED with PROBE_SHARED, for a starting worker or the one that it replaces. */
+void ready_on_sighting(struct worker *w, const struct event *ev);
 /* EVENT_EXTEND: the worker asks for more time, in microseconds. */
 void ready_on_extend(struct worker *w, uint64_t us);
 /* EVENT_LISTENS: the program listens on a socket that it got from the master, so it will accept there. */

@@ -6,7 +6,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 
 enum probe_kind
 testplan_probe(const struct worker *w)
@@ -25,24 +25,13 @@ testplan_probe(const struct worker *w)
 
 /* --- whether it accepts connections ---------------------------------------------------------- */
 
-/* Node.js and libbrood tell the master themselves, and an Einhorn worker accepts long before its
- * acknowledgment. */
-bool
-testplan_accept_is_evidence(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return !g->plan.asks_to_listen && !g->epollsets &&
-	       !(g->plan.acks_startup && (w->startup.owed & EVIDENCE_REPORT));
-}
-
 /* Returns true if the master can connect to a socket that only this worker reads. */
 static bool
 is_testable(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return testplan_accept_is_evidence(w) && g->plan.addressable && !w->startup.covered &&
+	return evidence_includes_accept(w) && g->plan.addressable && !w->startup.covered &&
 	       (g->conf->listen_len > 0 || g->offered || w->shown.listens);
 }
 
@@ -60,7 +49,7 @@ must_be_seen(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return is_on_trial(w) && testplan_accept_is_evidence(w) && g->conf->listen_len > 0 &&
+	return is_on_trial(w) && evidence_includes_accept(w) && g->conf->listen_len > 0 &&
 	       g->plan.topology != TOPOLOGY_DISPATCHED &&
 	       (!g->plan.addressable || w->startup.covered) &&
 	       (w->shown.signs != 0 || (requirement_is_for_rollout(w) && !w->startup.covered));

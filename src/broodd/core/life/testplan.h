@@ -40,8 +40,6 @@ enum gap {
 enum gap testplan_gap(const struct worker *w);
 /* Returns the probe that the key `ready` asks for, or PROBE_NONE. */
 enum probe_kind testplan_probe(const struct worker *w);
-/* Returns true if an accepted connection would say something about the worker. */
-bool testplan_accept_is_evidence(const struct worker *w);
 /* Returns true if the master should test, from the start, whether the worker accepts connections. */
 bool testplan_tests_at_start(const struct worker *w);
 /* Returns true if the worker has given a sign, and the master should confirm that it accepts. */

@@ -15,7 +15,7 @@
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/ownport.h"
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/life/requirement.h"

@@ -1,19 +1,17 @@
 /*
  * Decides which workers on a shared socket are tested, and what the result means for their slot.
  */
-#include "broodd/core/life/sighting.h"
+#include "broodd/core/sockets/sighting.h"
 
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
-#include "broodd/core/life/readiness.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/life/testplan.h"
 
 static bool
 is_on_shared_socket(const struct worker *w)
 {
-	return worker_shares_socket(w) && testplan_accept_is_evidence(w) &&
+	return worker_shares_socket(w) && evidence_includes_accept(w) &&
 	       w->generation->plan.topology != TOPOLOGY_DISPATCHED;
 }
 
@@ -94,25 +92,16 @@ sighting_note_assumption(struct worker *w)
 		    "worker either");
 }
 
-static void
-record_old(const struct worker *old)
-{
-	struct worker *w = find_starting(old->slot);
-
-	if (evidence_of_slot(old->slot, old->generation) == 0)
-		return; /* another command has taken the slot since */
-	old->slot->evidence |= EVIDENCE_ACCEPT;
-	if (w)
-		ready_recall(w);
-}
-
-void
+struct worker *
 sighting_on_result(struct worker *w, const struct event *ev)
 {
-	if (w->ready_us != 0 && ev->probed.ok)
-		record_old(w);
+	/* Another command may have taken the slot since the old worker's test began. */
+	if (w->ready_us != 0 && ev->probed.ok && evidence_of_slot(w->slot, w->generation) != 0) {
+		w->slot->evidence |= EVIDENCE_ACCEPT;
+		return find_starting(w->slot);
+	}
 	if (!sighting_is_required(w))
-		return;
+		return NULL;
 	if (ev->probed.ok) {
 		w->shown.accepted = true;
 		w->shown.signs |= requirement_signs(w) & SIGN(READY_BY_ACCEPT);
@@ -121,5 +110,5 @@ sighting_on_result(struct worker *w, const struct event *ev)
 		    "assuming that it accepts connections, because %s", ev->probed.what);
 		w->startup.is_opaque = true;
 	}
-	ready_recall(w);
+	return w;
 }

@@ -24,7 +24,7 @@ void sighting_test_old(struct worker *old);
 void sighting_test_new(struct worker *w);
 /* Logs that a replacement is about to become ready although it was not seen to accept, if that is so. */
 void sighting_note_assumption(struct worker *w);
-/* EVENT_PROBED with PROBE_SHARED. */
-void sighting_on_result(struct worker *w, const struct event *ev);
+/* EVENT_PROBED with PROBE_SHARED. Returns the starting worker that the gate must reconsider, or NULL. */
+struct worker *sighting_on_result(struct worker *w, const struct event *ev);
 
 #endif
