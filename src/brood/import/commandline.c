@@ -354,12 +354,51 @@ is_node(struct import *im, const char *directory, const char *program)
 	return is;
 }
 
-/* Returns true if the wrapper `word` stays. One that is not installed, or that would daemonize, cannot. Nor can
- * one that watches files: it outlives a crash of the program, which brood would then never restart. */
+/* Returns a new reference, or NULL if the trail's directory has no such JSON file. */
+static json_t *
+load_json(struct import *im, const struct trail *t, const char *name)
+{
+	char *path = import_path(t->directory, name);
+	struct str text = {0};
+	json_t *root = NULL;
+
+	if (path && read_file(im, path, SIZE_MAX, &text) == 0)
+		root = json_loadb(str_text(&text), text.len, 0, NULL);
+	im->draft.failed |= !path || str_failed(&text);
+	str_free(&text);
+	mem_free(path);
+	return root;
+}
+
+/* Returns true if the program would not be the same without its watcher. nodemon's settings can choose the command
+ * and its variables, Nest compiles the sources, and node cannot load a ts-node that is installed globally. */
+static bool
+needs_watcher(struct import *im, const struct trail *t)
+{
+	static const char *const keys[] = {"env", "exec", "execMap", "script", "args", "nodeArgs"};
+	json_t *own = load_json(im, t, "nodemon.json"), *package = load_json(im, t, "package.json");
+	const json_t *settings = own ? own : json_object_get(package, "nodemonConfig");
+	bool needs = false;
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+		needs |= json_object_get(settings, keys[i]) != NULL;
+	for (size_t i = 0; i < t->words.len; i++)
+		if (word_begins(t->words.items[i], "ts-node/register"))
+			needs |= !files_has(t->files, t->directory, "node_modules/ts-node/package.json");
+		else if (strcmp(t->words.items[i], "dist/main.js") == 0)
+			needs |= files_has(t->files, t->directory, "nest-cli.json");
+	json_decref(own);
+	json_decref(package);
+	return needs;
+}
+
+/* Returns true if the wrapper `word` stays. It is bypassed if it is not installed, would daemonize, or only watches
+ * files. A watcher outlives a crash of the program, so brood would never restart the program. */
 static bool
 keeps_wrapper(struct import *im, const struct trail *t, const char *word)
 {
-	if (im->keep_wrapper == KEEP_NEVER || t->supervised || t->watches ||
+	if (im->keep_wrapper == KEEP_NEVER || t->supervised ||
+	    (t->watches && !needs_watcher(im, t)) ||
 	    (!strchr(word, '/') && import_in_path(im, word) == PATH_NONE))
 		return false;
 	return im->keep_wrapper == KEEP_ALWAYS || !is_node(im, t->directory, t->words.items[0]);
