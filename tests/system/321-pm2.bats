@@ -354,6 +354,19 @@ serves() {
 	lists .pm2_env.exec_interpreter bun
 }
 
+@test "--update-env keeps a command's assignments in an app that brood 0.5.0 saved" {
+	echo '{apps: [{name: "web", script: "LINE=line sh idle.sh", min_uptime: 50}]}' > apps.json
+	pm2 start apps.json
+	pm2 save
+	pm2 kill
+	sed -i 's/"assigned":{[^}]*},//' "$BROOD_STATE_DIR"/saved/web@*.conf
+	rm -f "$BROOD_STATE_DIR"/saved/web@*.releases
+	pm2 resurrect
+	LINE=shell NEW=shell pm2 restart web --update-env
+	has_variable web NEW=shell
+	has_variable web LINE=line
+}
+
 @test "restart --watch is a toggle" {
 	pm2 start idle.sh --watch
 	pm2 restart idle --watch

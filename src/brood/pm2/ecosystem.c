@@ -198,14 +198,15 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 }
 
 /* Appends the shell's NAME=VALUE entries that replace a variable of the app's file. As in PM2, an assignment in
- * the command still wins. */
+ * the command still wins. brood 0.5.0 did not record the assignments, so its apps keep all these variables. */
 static void
 add_overrides(const char *text, const struct words *shell, struct words *out)
 {
 	json_t *memo = roster_parse_memo(text), *assigned = json_object_get(memo, "assigned");
 	struct words given = {0};
 
-	conf_text_list_given(text, &given);
+	if (assigned)
+		conf_text_list_given(text, &given);
 	for (size_t k = 0; k < given.len; k++)
 		for (size_t i = 0; !json_object_get(assigned, given.items[k]) && i < shell->len;
 		     i++)
