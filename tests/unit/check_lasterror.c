@@ -8,6 +8,7 @@
 #include "lib/log/linelevel.h"
 #include "lib/log/log.h"
 #include "lib/client/lasterror.h"
+#include "lib/client/member.h"
 #include "brood/lastwords.h"
 #include "seed.h"
 
@@ -28,16 +29,13 @@ static const struct {
     {"", "checkout failed: RangeError: Invalid time value", "    at pay (/app/shop.js:9:1)\n"},
     {"", "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory",
         "----- Native stack trace -----\n\n 9: 0x10fb205  [node]\n10: 0x128ed12  [node]\n"},
-    {"TypeError: fetch failed\n    at async f (/app/a.js:2:9) {\n",
-        "  [cause]: Error: connect ECONNREFUSED 127.0.0.1:9",
-        "      at afterConnect (node:net:1611:16) {\n    errno: -111\n  }\n}\n"},
-    {"TypeError: fetch failed\n    at async f (/app/a.js:2:9) {\n",
-        "  cause: Error: getaddrinfo ENOTFOUND db", "      at lookup (node:dns:107:26)\n}\n"},
     /* Sinatra and Rails */
     {"", "2026-12-31 07:12:59 - NoMethodError - undefined method for nil:", "\tapp.rb:6:in `f'\n"},
     {"", "2026-12-31 07:12:59 - Sequel::PoolTimeout - timeout: 5.0:", "\tapp.rb:6:in `f'\n"},
     {"F, [2026-12-31T07:12:59.1 #7] FATAL -- : [4f2a]   \n",
         "[4f2a] ActiveRecord::ConnectionNotEstablished (too many clients):", ""},
+    {"", "ActiveRecord::ConnectionNotEstablished (server at \"db\" (::1) failed: refused",
+        "\tIs the server running?\n"},
     /* Django */
     {"Internal Server Error: /cart\nTraceback (most recent call last):\n"
      "  File \"base.py\", line 20, in complain\n    raise ImproperlyConfigured(\n",
@@ -125,8 +123,8 @@ START_TEST(the_last_report_wins_and_stays_on_a_small_screen)
 		}
 		error = seed_draw(2) ? error_of(text.data, ACCESS_LOG, NULL)
 		                     : error_of(WARNING, text.data, NULL);
-		ck_assert_msg(strcmp(str_text(&error), wanted + strspn(wanted, " ")) == 0,
-		    SEED_FMT "%s", seed_now, str_text(&error));
+		ck_assert_msg(strcmp(str_text(&error), wanted) == 0, SEED_FMT "%s", seed_now,
+		    str_text(&error));
 		lastwords_add_both(&screen, WARNING, text.data, "| ", 0, 1 + seed_draw(20));
 		ck_assert_msg(
 		    strstr(screen.data, error.data), SEED_FMT "%s", seed_now, screen.data);
@@ -185,6 +183,11 @@ START_TEST(json_keeps_its_error)
 	expect_error(
 	    "{\"level\":\"error\",\"message\":\"late\",\"stack\":\"RangeError: late\\n    at f\"}",
 	    "", NULL, "RangeError: late");
+	str_addf(&text, "{\"level\":50,\"msg\":\"%0292d\",\"error\":\"closed\"}", 1);
+	error = error_of(text.data, "", NULL);
+	ck_assert_ptr_nonnull(strstr(error.data, "01: closed"));
+	str_free(&text);
+	str_free(&error);
 	str_addf(&text, "{\"level\":50,\"msg\":\"%0999d\",\"err\":{\"message\":\"closed\"}}", 1);
 	error = error_of(text.data, "", NULL);
 	ck_assert_ptr_nonnull(strstr(error.data, "0...: closed"));
@@ -223,6 +226,8 @@ START_TEST(a_successful_request_is_no_clue)
 	    {"F, [2026-12-31T07:12:59.1 #7] FATAL -- : [4f2a] [shop]  ", 0},
 	    {"127.0.0.1 - - [01/Jan/2026:10:00:00 +0000] \"GET / HTTP/1.1\" 503 200", 1},
 	    {"WARN GET /login 302 from the payment provider", 1},
+	    {"[WARN] GET /login 302 from the payment provider", 1},
+	    {"upstream GET /rates 200 OK but the body is empty", 1},
 	    {"GET /cart 3000 ms", 1},
 	    {"cannot write /var/db 200 times", 1},
 	    {"W, [2026-12-31T07:12:59.1 #7]  WARN -- : [4f2a] slow [db]", 1},
@@ -234,6 +239,91 @@ START_TEST(a_successful_request_is_no_clue)
 		ck_assert_msg(!json_object_get(found, "last_error") &&
 		                  json_array_size(json_object_get(found, "log")) == rows[i].shown,
 		    "%s", rows[i].line);
+		json_decref(found);
+	}
+}
+END_TEST
+
+START_TEST(an_error_may_quote_a_successful_request)
+{
+	static const char *const errors[] = {"RuntimeError: GET /config 302 Found, expected 200",
+	    "TimeoutError: POST /charge 300 ms exceeded", "shop.Moved: \"GET /a HTTP/1.1\" 302"};
+
+	for (size_t i = 0; i < LEN(errors); i++) {
+		struct str text = {0};
+		json_t *found;
+
+		str_addf(&text, "  File \"a.py\", line 1\n    f()\n%s\n", errors[i]);
+		expect_error(text.data, "", NULL, errors[i]);
+		found = search_text(text.data);
+		ck_assert_str_eq(text_of(json_object_get(found, "last_error"), "line"), errors[i]);
+		json_decref(found);
+		str_free(&text);
+	}
+	expect_error("config: GET /a 204 No Content", "", NULL, "config: GET /a 204 No Content");
+	expect_error("no database\nGET /cart?q=error 200 3 ms\n", "", NULL, "no database");
+}
+END_TEST
+
+START_TEST(a_ruby_class_alone_is_no_error)
+{
+	ck_assert_ptr_null(lasterror_find("Shop::Worker - started\n"
+	                                  "10:00:00 - Shop::Worker - stopped\n"
+	                                  "[ActiveJob] Billing::SyncJob (queue default) finished\n"
+	                                  "[4f2a] Shop::Order (0.3ms)\n"));
+}
+END_TEST
+
+START_TEST(a_node_error_is_shown_with_its_cause)
+{
+	static const char text[] = "Error: bad config\n    at f (/app/a.js:2:9) {\n"
+	                           "  [cause]: SyntaxError: no input\n      at parse (x:1:1)\n}\n";
+	json_t *found = search_text(text);
+
+	ck_assert_ptr_eq(lasterror_find(text), text);
+	expect_error(text, "", NULL, "Error: bad config: [cause]: SyntaxError: no input");
+	expect_error("TypeError: fetch failed\n    at f (/app/a.js:2:9) {\n  cause: Error: no db\n",
+	    "", NULL, "TypeError: fetch failed: cause: Error: no db");
+	ck_assert_str_eq(text_of(json_object_get(found, "last_error"), "line"),
+	    "[cause]: SyntaxError: no input");
+	ck_assert_str_eq(
+	    text_of(json_array_get(json_object_get(found, "log"), 0), "line"), "Error: bad config");
+	json_decref(found);
+}
+END_TEST
+
+START_TEST(errors_do_not_displace_newer_warnings)
+{
+	json_t *found = search_text("ERROR a\nERROR b\nERROR c\nERROR d\nWARN disk\npool full\n");
+	const json_t *log = json_object_get(found, "log");
+
+	ck_assert_str_eq(text_of(json_object_get(found, "last_error"), "line"), "ERROR d");
+	ck_assert_str_eq(text_of(json_array_get(log, 0), "line"), "ERROR c");
+	ck_assert_str_eq(text_of(json_array_get(log, 1), "line"), "WARN disk");
+	ck_assert_str_eq(text_of(json_array_get(log, 2), "line"), "pool full");
+	json_decref(found);
+}
+END_TEST
+
+START_TEST(a_name_with_a_digit_is_no_id)
+{
+	static const struct {
+		const char *text;
+		json_int_t count;
+	} rows[] = {
+	    {"ERROR cannot load libssl3\nERROR cannot load psycopg2\n", 1},
+	    {"ERROR s3 upload failed\nERROR b2 upload failed\n", 1},
+	    {"ERROR worker7 took 12ms\nERROR worker12 took 3ms\n", 2},
+	    {"ERROR [4f2a] late\nERROR [c01d] late\n", 2},
+	    {"ERROR req_8fKz2Qax late\nERROR req_Tm41xw9p late\n", 2},
+	};
+
+	for (size_t i = 0; i < LEN(rows); i++) {
+		json_t *found = search_text(rows[i].text);
+
+		ck_assert_msg(
+		    number_of(json_object_get(found, "last_error"), "count") == rows[i].count, "%s",
+		    rows[i].text);
 		json_decref(found);
 	}
 }
@@ -277,6 +367,11 @@ main(void)
 	tcase_add_test(tc, json_is_reduced_to_one_safe_line);
 	tcase_add_test(tc, json_keeps_its_error);
 	tcase_add_test(tc, a_successful_request_is_no_clue);
+	tcase_add_test(tc, an_error_may_quote_a_successful_request);
+	tcase_add_test(tc, a_ruby_class_alone_is_no_error);
+	tcase_add_test(tc, a_node_error_is_shown_with_its_cause);
+	tcase_add_test(tc, errors_do_not_displace_newer_warnings);
+	tcase_add_test(tc, a_name_with_a_digit_is_no_id);
 	tcase_add_test(tc, request_ids_do_not_count_and_warnings_do_not_evict_an_error);
 	suite_add_tcase(s, tc);
 	srunner_run_all(sr, CK_ENV);

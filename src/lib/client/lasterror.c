@@ -19,30 +19,28 @@
 
 #define LOG_ENTRIES  3
 #define ENTRIES_MAX  256
-#define KEPT_BYTES   (128 * 1024) /* of errors, and of other lines; parsing JSON is slow */
-#define MESSAGE_MAX  100 /* bytes of a JSON member that another one follows */
+#define KEPT_BYTES   (128 * 1024) /* of each kind; parsing JSON is slow */
+#define MESSAGE_MIN  100 /* bytes of a JSON message that a long error does not displace */
 #define NODE_TRAILER "Node.js v" /* ends the report of an uncaught exception */
 
-/* Returns true if the line logs a request with a status below 400, as in `"GET / HTTP/1.1" 200`. Only a level
- * before the method counts, because the rest is the client's text. */
+/* Returns true for the access line of a request with a status below 400, as in `"GET / HTTP/1.1" 200`. A word
+ * before the method makes it a message. So does a level there; a later one is the client's text. */
 static bool
 logs_success(const char *line, size_t len)
 {
 	static const char *const methods[] = {
-	    "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
-	const char *path = memmem(line, len, " /", 2), *end = line + len, *at;
-	size_t i = 0, count = sizeof(methods) / sizeof(*methods);
+	    "GET /", "HEAD /", "POST /", "PUT /", "PATCH /", "DELETE /", "OPTIONS /"};
+	const char *at = NULL, *end = line + len;
 	int level;
 
-	while (path && i < count &&
-	       !memmem(line, (size_t)(path - line), methods[i], strlen(methods[i])))
-		i++;
-	if (!path || i == count || *line == '{')
+	for (size_t i = 0; !at && i < sizeof(methods) / sizeof(*methods); i++)
+		at = memmem(line, len, methods[i], strlen(methods[i]));
+	if (!at || *line == '{' || (at - line > 1 && (isalpha((uint8_t)at[-2]) || at[-2] == ':')))
 		return false;
-	level = linelevel_find(line, (size_t)(path - line));
-	at = memmem(path, (size_t)(end - path), "HTTP/", strlen("HTTP/"));
-	at = at ? at : path + 1;
-	at = memchr(at, ' ', (size_t)(end - at));
+	level = linelevel_find(line, (size_t)(at - line));
+	line = memmem(at, (size_t)(end - at), "HTTP/", strlen("HTTP/"));
+	line = line ? line : strchr(at, '/');
+	at = memchr(line, ' ', (size_t)(end - line));
 	return (level < 0 || level > LOG_LEVEL_WARN) && at && end - at > 3 && at[1] >= '1' &&
 	       at[1] <= '3' && isdigit((uint8_t)at[2]) && isdigit((uint8_t)at[3]) &&
 	       (at + 4 == end || at[4] == ' ' || at[4] == ')');
@@ -61,6 +59,14 @@ lacks_message(const char *line, size_t len)
 	return at == end;
 }
 
+/* run has just taken the line. An exception is a clue, whatever it quotes. */
+static bool
+is_no_clue(const struct linelevel_run *run, const char *line, size_t len)
+{
+	return (run->trace.last == BACKTRACE_TEXT || run->trace.last == BACKTRACE_DETAIL) &&
+	       (logs_success(line, len) || lacks_message(line, len));
+}
+
 /* Returns true for a line that only says that the program has failed, or is a warning without a level. */
 static bool
 is_boilerplate(const char *line, size_t len)
@@ -72,16 +78,7 @@ is_boilerplate(const char *line, size_t len)
 	for (size_t i = 0; i < sizeof(phrases) / sizeof(*phrases); i++)
 		if (memmem(line, len, phrases[i], strlen(phrases[i])))
 			return true;
-	return word_begins(line, NODE_TRAILER) || word_begins(line, "exit status ") ||
-	       logs_success(line, len) || lacks_message(line, len);
-}
-
-/* Advances run, and returns true if the line states an error, rather than continuing one. */
-static bool
-states_error(struct linelevel_run *run, const char *line, size_t len)
-{
-	return linelevel_next(run, line, len) == LOG_LEVEL_ERROR && run->is_heading &&
-	       !is_boilerplate(line, len);
+	return word_begins(line, NODE_TRAILER) || word_begins(line, "exit status ");
 }
 
 const char *
@@ -90,9 +87,14 @@ lasterror_find(const char *text)
 	struct linelevel_run run = {0};
 	const char *found = NULL;
 
-	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
-		if (states_error(&run, l.text, l.len))
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		if (linelevel_next(&run, l.text, l.len) != LOG_LEVEL_ERROR || !run.is_heading ||
+		    is_boilerplate(l.text, l.len) || is_no_clue(&run, l.text, l.len))
+			continue;
+		/* Node's [cause], which is indented, does not replace the error that has it. */
+		if (run.trace.last != BACKTRACE_CAUSE || *l.text != ' ' || !found || *found == ' ')
 			found = l.text;
+	}
 	return found;
 }
 
@@ -105,7 +107,7 @@ find_plain_line(const char *text)
 
 	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
 		if (linelevel_next(&run, l.text, l.len) < 0 && run.trace.last == BACKTRACE_TEXT &&
-		    !is_boilerplate(l.text, l.len))
+		    !is_boilerplate(l.text, l.len) && !is_no_clue(&run, l.text, l.len))
 			found = l.text;
 	return found;
 }
@@ -120,6 +122,16 @@ shorten(struct str *s, size_t max)
 	while (s->len > 0 && ((uint8_t)s->data[s->len] & 0xC0) == 0x80)
 		s->len--;
 	str_add(s, "...");
+}
+
+/* Appends len bytes of reason to message, which is shortened if both do not fit. */
+static void
+add_reason(struct str *message, const char *reason, size_t len)
+{
+	size_t room = LASTERROR_BYTES_MAX - strlen(": ");
+
+	shorten(message, len + MESSAGE_MIN < room ? room - len : MESSAGE_MIN);
+	str_addf(message, "%s%.*s", message->len > 0 ? ": " : "", (int)len, reason);
 }
 
 /* Appends the message and the error of a JSON log line, as pino, winston, slog, zap, structlog, Logstash and
@@ -143,8 +155,7 @@ add_json_message(struct str *out, const char *line, size_t len)
 			continue;
 		if (memmem(text, len, str_text(out), out->len))
 			str_reset(out);
-		shorten(out, MESSAGE_MAX);
-		str_addf(out, "%s%.*s", out->len > 0 ? ": " : "", (int)len, text);
+		add_reason(out, text, len);
 	}
 	json_decref(record);
 }
@@ -189,11 +200,31 @@ find_exit_error(const json_t *record)
 bool
 lasterror_of_exit(struct str *out, const json_t *record)
 {
-	const char *line = find_exit_error(record);
+	const char *line = find_exit_error(record), *cause;
+	struct str text = {0};
 
-	if (line)
-		add_error_line(out, line);
-	return line != NULL;
+	if (!line)
+		return false;
+	str_add_n(&text, line, strcspn(line, "\n"));
+	cause = lasterror_find(line + text.len);
+	if (*line != '{' && cause && *cause == ' ') {
+		cause += strspn(cause, " ");
+		add_reason(&text, cause, strcspn(cause, "\n"));
+	}
+	add_error_line(out, str_text(&text));
+	str_free(&text);
+	return true;
+}
+
+static void
+keep_line(struct str *kept, const char *time, const char *line)
+{
+	if (kept->len > 2 * KEPT_BYTES) {
+		const char *cut = memrchr(kept->data, '\n', kept->len - KEPT_BYTES);
+
+		str_consume(kept, cut ? (size_t)(cut + 1 - kept->data) : 0);
+	}
+	str_addf(kept, "%s %.*s\n", time, (int)strnlen(line, KEPT_BYTES), line);
 }
 
 void
@@ -205,41 +236,41 @@ lasterror_search_add(
 	int level = linelevel_next(run, line, len);
 	bool is_notable = run->is_heading ? level <= LOG_LEVEL_WARN
 	                                  : is_stderr && run->trace.last == BACKTRACE_TEXT;
-	struct str *kept;
 
-	if (!is_notable || logs_success(line, len) || lacks_message(line, len))
+	if (!is_notable || is_no_clue(run, line, len))
 		return;
-	kept = &s->kept[run->is_heading && level == LOG_LEVEL_ERROR && !is_boilerplate(line, len)];
-	if (kept->len > 2 * KEPT_BYTES) {
-		const char *cut = memrchr(kept->data, '\n', kept->len - KEPT_BYTES);
-
-		str_consume(kept, cut ? (size_t)(cut + 1 - kept->data) : 0);
-	}
-	str_addf(kept, "%s %.*s\n", time, (int)strnlen(line, KEPT_BYTES), line);
+	keep_line(&s->notable, time, line);
+	if (run->is_heading && level == LOG_LEVEL_ERROR && !is_boilerplate(line, len))
+		keep_line(&s->errors, time, line);
 }
 
-/* Appends line without the words that have a digit, such as a time or a request ID. */
+/* Appends line without its digits and IDs. An ID is hexadecimal, or is long and has digits in several places. */
 static void
 add_key(struct str *key, const char *line)
 {
 	for (size_t n; *line; line += n) {
-		bool has_digit = false;
+		size_t start = key->len, numbers = 0;
 
 		for (n = 0; isalnum((uint8_t)line[n]) || line[n] == '-' || line[n] == '_'; n++)
-			has_digit = has_digit || isdigit((uint8_t)line[n]);
-		n += n == 0;
-		if (!has_digit)
-			str_add_n(key, line, n);
+			if (!isdigit((uint8_t)line[n]))
+				str_add_char(key, line[n]);
+			else if (!isdigit((uint8_t)line[n + 1]))
+				numbers++;
+		if (n == 0)
+			str_add_char(key, line[n++]);
+		else if ((numbers > 0 && n >= 4 && strspn(line, "0123456789abcdefABCDEF-") == n) ||
+		         (numbers > 1 && n >= 8))
+			key->len = start;
 	}
+	str_add_char(key, '\n');
 }
 
-/* Appends an entry to list for each group of similar lines, ordered by their latest lines. Frees kept. */
-static void
-add_entries(json_t *list, struct str *kept)
+/* Returns an object with an entry for each group of similar lines, ordered by their latest lines. Frees kept. */
+static json_t *
+group_lines(struct str *kept)
 {
 	json_t *entries = json_object(), *entry;
 	struct str line = {0}, key = {0};
-	const char *name;
 
 	for (struct line_iter l = line_iter_of_string(str_text(kept)); line_iter_next(&l);) {
 		size_t time_len = strcspn(l.text, " ");
@@ -257,31 +288,35 @@ add_entries(json_t *list, struct str *kept)
 			(void)json_object_del(
 			    entries, json_object_iter_key(json_object_iter(entries)));
 	}
-	json_object_foreach(entries, name, entry)
-	{
-		(void)json_array_append(list, entry);
-	}
-	json_decref(entries);
 	str_free(&line);
 	str_free(&key);
 	str_free(kept);
+	return entries;
 }
 
 json_t *
 lasterror_search_finish(struct log_search *s)
 {
-	json_t *list = json_array(), *last_error = NULL;
-	bool has_error = s->kept[true].len > 0;
+	json_t *errors = group_lines(&s->errors), *notable = group_lines(&s->notable);
+	json_t *others = json_array(), *entry, *result;
+	const char *key, *last = "";
 
-	add_entries(list, &s->kept[false]);
-	add_entries(list, &s->kept[true]);
-	if (has_error) {
-		last_error = json_incref(json_array_get(list, json_array_size(list) - 1));
-		(void)json_array_remove(list, json_array_size(list) - 1);
+	json_object_foreach(errors, key, entry)
+	{
+		last = key;
 	}
-	while (json_array_size(list) > LOG_ENTRIES)
-		(void)json_array_remove(list, 0);
-	return json_pack("{s:o*, s:o}", "last_error", last_error, "log", list);
+	json_object_foreach(notable, key, entry)
+	{
+		if (strcmp(key, last) != 0)
+			(void)json_array_append(others, entry);
+		if (json_array_size(others) > LOG_ENTRIES)
+			(void)json_array_remove(others, 0);
+	}
+	result =
+	    json_pack("{s:O*, s:o}", "last_error", json_object_get(errors, last), "log", others);
+	json_decref(errors);
+	json_decref(notable);
+	return result;
 }
 
 static bool

@@ -20,10 +20,9 @@ struct client;
 
 /* Collects the errors and warnings of a log, in bounded memory. Starts zeroed. */
 struct log_search {
-	struct linelevel_run runs[LASTERROR_SLOTS]
-	                         [2]; /* by slot and stream, because their lines interleave */
-	struct str
-	    kept[2]; /* the latest lines as "TIME TEXT", indexed by whether they are errors */
+	/* By slot and stream, because their lines interleave. */
+	struct linelevel_run runs[LASTERROR_SLOTS][2];
+	struct str notable, errors; /* the latest lines, as "TIME TEXT"; an error is in both */
 };
 
 /* Returns the start of the last line of text that names an exception or is logged as an error, or NULL. */

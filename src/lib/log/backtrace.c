@@ -111,7 +111,8 @@ find_exception_class(const char *line)
 	return NULL;
 }
 
-/* Sinatra logs "TIME - Sequel::PoolTimeout - text:", and Rails "[ID] Net::ReadTimeout (text):". */
+/* Sinatra logs "TIME - Sequel::PoolTimeout - text:", and Rails "[ID] Net::ReadTimeout (text):". Rails's text
+ * may continue on the next line. */
 static bool
 has_ruby_class(const char *line)
 {
@@ -122,9 +123,14 @@ has_ruby_class(const char *line)
 	rest = name + strspn(name, NAME_CHARS ":");
 	while (name > line && strchr(NAME_CHARS, name[-1]))
 		name--;
-	return *name >= 'A' && *name <= 'Z' &&
-	       (name == line || (name > line + 1 && strchr("-]", name[-2]))) &&
-	       (word_begins(rest, " - ") || word_begins(rest, " ("));
+	if (name - line > 1 && name[-2] == '-')
+		return word_begins(rest, " - ") && word_ends(rest, ":");
+	if (!word_begins(rest, " (") || (name > line && (name == line + 1 || name[-2] != ']')))
+		return false;
+	rest += strlen(" (");
+	for (int depth = 1; *rest && depth > 0; rest++)
+		depth += (*rest == '(') - (*rest == ')');
+	return *rest ? strcmp(rest, ":") == 0 : rest[-1] != ')';
 }
 
 /* Node.js prints an error's cause among its properties. Before version 20, fetch() has no brackets. */
