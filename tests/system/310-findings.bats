@@ -251,6 +251,10 @@ probe_interval = 1s"
 	shop_has '.monitored | not'
 	echo 0 > next && mv next result
 	retry_until 30 shop_has .monitored
+	# The result stands while the next check is running.
+	rm result started
+	retry_until 30 test -e started
+	shop_has .monitored
 	echo 1 > next && mv next result
 	retry_until 30 logged 'health check sh failed'
 	shop_has '.monitored | not'

@@ -56,7 +56,7 @@ END
 	details_have '[.files[].last_error.line] == ["ERROR from own.log\\x07"]'
 	has_valid_json
 	run -0 ctl why shop
-	[[ $output == *"last error in "*"/own.log: ERROR from own.log"* && $output != *proxy* ]]
+	[[ $output == *"last error at an unknown time in "*"/own.log: ERROR from own.log"* && $output != *proxy* ]]
 	run -0 ctl status --json
 	[[ $output != *"ERROR from"* ]]
 	stop_master
@@ -76,6 +76,25 @@ END
 	has_valid_json
 	run -0 ctl why shop
 	[[ $output == *"clients waiting to be accepted"* && $output != *proxy* ]]
+	stop_master
+}
+
+@test "an idle client at a UNIX socket is no clue" {
+	cat > app.sh << 'END'
+exec python3 -c '
+import socket, time
+server, client = socket.socket(fileno=3), socket.socket(socket.AF_UNIX)
+client.connect(server.getsockname())
+accepted = server.accept()
+open("done", "w")
+time.sleep(600)'
+END
+	configure "listen = unix:$T/s" "take = fds" "stop_timeout = 1s"
+	start_master
+	retry_until 20 test -e "done"
+	retry_until 20 details_have '.unix_clients | not'
+	run -0 ctl why shop
+	[[ $output != *UNIX* ]]
 	stop_master
 }
 

@@ -44,20 +44,29 @@ find_error(void)
 	return json_object_get(found, "last_error");
 }
 
-/* Writes a record as Python, Ruby, structlog or pino does. */
+/* Writes a record as Python, Ruby, structlog, nginx, zap or pino does. */
 static void
 write_record(unsigned form, time_t when, const char *level)
 {
 	char stamp[32];
 	struct tm tm;
 
-	(void)strftime(stamp, sizeof(stamp), form == 0 ? "%F %T" : "%FT%T", gmtime_r(&when, &tm));
+	(void)gmtime_r(&when, &tm);
+	(void)strftime(stamp, sizeof(stamp),
+	    form == 0   ? "%F %T"
+	    : form == 3 ? "%Y/%m/%d %T"
+	                : "%FT%T",
+	    &tm);
 	if (form == 0)
 		(void)dprintf(fd, "%s,123 %s no stock\n", stamp, level);
 	else if (form == 1)
 		(void)dprintf(fd, "%c, [%s.123456 #7] %s -- : no stock\n", *level, stamp, level);
 	else if (form == 2)
 		(void)dprintf(fd, "{\"level\": \"%s\", \"timestamp\": \"%sZ\"}\n", level, stamp);
+	else if (form == 3)
+		(void)dprintf(fd, "%s [%s] 7#7: no stock\n", stamp, level);
+	else if (form == 4)
+		(void)dprintf(fd, "{\"level\":\"%s\",\"ts\":%lld.1}\n", level, (long long)when);
 	else
 		(void)dprintf(fd, "{\"level\":\"%s\",\"time\":%lld123}\n", level, (long long)when);
 }
@@ -67,7 +76,7 @@ START_TEST(only_recent_errors_count_in_any_time_zone)
 	for (uint64_t seed = 0; seed_next(&seed, 100);) {
 		time_t now = time(NULL), local = now + ((time_t)seed_draw(104) - 48) * 900;
 		const struct timespec mtime[2] = {{.tv_sec = now}, {.tv_sec = now}};
-		unsigned form = seed_draw(4), recent = seed_draw(3);
+		unsigned form = seed_draw(6), recent = seed_draw(3);
 		const json_t *error;
 		uint64_t ms = 0;
 

@@ -97,7 +97,7 @@ static size_t
 print_log_entry(const struct term *t, const json_t *why, const char *what, const char *path,
     const json_t *entry)
 {
-	char ago[48] = "", times[48] = "";
+	char ago[48] = "at an unknown time", times[48] = "";
 
 	if (!entry || is_last_word(why, entry))
 		return 0;
@@ -106,8 +106,8 @@ print_log_entry(const struct term *t, const json_t *why, const char *what, const
 	if (number_of(entry, "count") > 1)
 		(void)snprintf(
 		    times, sizeof(times), " (%lld similar)", (long long)number_of(entry, "count"));
-	return term_printf(t, INDENT, "%s: %s%s%s%s%s%s: %s", text_of(why, "app"), what,
-	    *ago ? " " : "", ago, *path ? " in " : "", path, times, text_of(entry, "line"));
+	return term_printf(t, INDENT, "%s: %s %s%s%s%s: %s", text_of(why, "app"), what, ago,
+	    *path ? " in " : "", path, times, text_of(entry, "line"));
 }
 
 /* Prints two lines of a single file, or one line of each. */
@@ -215,14 +215,11 @@ whydetails_print(const struct term *t, const json_t *why, const json_t *app)
 	size_t rows = print_clients(t, app, json_object_get(details, "clients")), i;
 	char ago[48], lost[32], uptime[32];
 
-	if (number_of(local, "queued") > 0)
+	if (local)
 		rows += term_printf(t, INDENT,
 		    "%s: clients waiting to be accepted at its UNIX socket: %lld of %lld", name,
 		    (long long)number_of(local, "queued"),
 		    (long long)number_of(local, "connected"));
-	else if (local)
-		rows += term_printf(t, INDENT, "%s: clients connected to its UNIX socket: %lld",
-		    name, (long long)number_of(local, "connected"));
 	rows += print_peers(t, name, json_object_get(details, "peers"));
 	when_format_ago(text_of(oom, "time"), ago, sizeof(ago));
 	if (oom)

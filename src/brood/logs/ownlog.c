@@ -44,17 +44,21 @@ struct tail {
 static int64_t
 find_stamp(const char *line, size_t len)
 {
-	static const char *const members[] = {"\"time\":", "timestamp\":", "\"asctime\":"};
+	static const char *const members[] = {
+	    "\"time\":", "timestamp\":", "\"asctime\":", "\"ts\":"};
 	const char *at = *line == '{' ? NULL : line, *rest;
 	struct tm tm = {0};
+	size_t digits;
 
 	for (size_t i = 0; !at && i < sizeof(members) / sizeof(*members); i++)
 		if ((at = memmem(line, len, members[i], strlen(members[i]))))
 			at += strlen(members[i]);
-	if (at && at != line && strspn(at, "0123456789") == 13)
-		return strtoll(at, NULL, 10) / 1000; /* pino */
+	digits = at && at != line ? strspn(at, "0123456789") : 0;
+	if (digits == 10 || digits == 13) /* zap counts seconds, and pino milliseconds */
+		return strtoll(at, NULL, 10) / (digits == 13 ? 1000 : 1);
 	at = at ? memmem(at, strnlen(at, STAMP_OFFSET), STAMP_BEGIN, strlen(STAMP_BEGIN)) : NULL;
-	rest = at ? strptime(at, "%Y-%m-%d", &tm) : NULL;
+	rest =
+	    at ? strptime(at, at[strcspn(at, "-/")] == '/' ? "%Y/%m/%d" : "%Y-%m-%d", &tm) : NULL;
 	return rest && *rest && strptime(rest + 1, "%H:%M:%S", &tm) ? (int64_t)timegm(&tm) : 0;
 }
 

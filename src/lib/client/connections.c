@@ -292,7 +292,7 @@ connections_count_unix(const json_t *app)
 		}
 		procfs_close(&table);
 	}
-	if (json_object_size(clients) > 0)
+	if (json_object_get(clients, "queued"))
 		return clients;
 	json_decref(clients);
 	return NULL;

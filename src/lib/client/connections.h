@@ -29,7 +29,7 @@ void connection_meter_done(struct connection_meter *meter);
  * See FINDINGS in brood(1) for the results. */
 /* Returns a new "clients" object, or NULL if no client has been waiting for a second. */
 json_t *connections_count_clients(const json_t *app, const struct port_sockets *all);
-/* Returns a new "unix_clients" object, or NULL if the app's UNIX sockets have no clients. The kernel does not
+/* Returns a new "unix_clients" object, or NULL if no client is waiting to be accepted. The kernel does not
  * record their age, and may not list those in another network namespace. */
 json_t *connections_count_unix(const json_t *app);
 /* Returns a new "peers" object, or NULL if no readable process of the app has an outgoing connection. */
