@@ -81,13 +81,13 @@ stream_copy_sink(const struct stream *st, enum copy which)
 	return copy == stream_sink(st) ? NULL : copy;
 }
 
+/* log_echo drops lines instead of waiting: a stalled reader must not stop the app or its log file. */
 static bool
 stream_must_wait(const struct stream *st)
 {
-	const struct sink *sink = stream_sink(st), *copy = stream_copy_sink(st, COPY_FILE),
-	                  *echo = stream_copy_sink(st, COPY_ECHO);
+	const struct sink *sink = stream_sink(st), *copy = stream_copy_sink(st, COPY_FILE);
 
-	return ((sink && sink->full) || (copy && copy->full) || (echo && echo->full)) &&
+	return ((sink && sink->full) || (copy && copy->full)) &&
 	       st->source->overflow == OVERFLOW_BLOCK;
 }
 
