@@ -295,6 +295,34 @@ serves() {
 	[[ $output == *"built-in file server"* ]]
 }
 
+@test "serve finds its port free after a restart" {
+	need node curl
+	install /dev/stdin "$T/links/serve" <<- END
+		#!/usr/bin/env node
+		const server = require('http').createServer((_, response) => response.end(process.env.RELEASE));
+		require('net').connect($PORT, '127.0.0.1', () => server.listen(0)).on('error', () =>
+			server.listening || server.listen($PORT));
+	END
+	RELEASE=v1 pm2 start serve -- -s build
+	retry_until 20 serves v1
+	RELEASE=v2 pm2 restart serve --update-env
+	retry_until 20 serves v2
+}
+
+@test "a stalled reader of pm2-runtime holds up neither the app nor its log file" {
+	echo 'seq 1000000; exec sleep 1000' > job.sh
+	mkfifo printed
+	sleep 1000 < printed 3>&- &
+	reader=$!
+	PIDS+=("$reader")
+	pm2-runtime job.sh -o out.log > printed 2> said 3>&- &
+	runtime=$!
+	PIDS+=("$runtime")
+	retry_until 120 grep -qx 1000000 out.log
+	kill "$reader" "$runtime"
+	retry_until 60 ended "$runtime"
+}
+
 @test "an app gets PM2_HOME, and finds itself with it even if its HOME differs" {
 	apps 'name: "web", filter_env: true'
 	pm2 start apps.json

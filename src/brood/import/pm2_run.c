@@ -317,6 +317,8 @@ expects_primary(struct pm2 *p)
 void
 pm2_add_mode(struct pm2 *p)
 {
+	/* serve moves to a random port if its own accepts a connection, so brood must not hold that port. */
+	bool probes_port = p->program.is_node_tool && strcmp(p->program.name, "serve") == 0;
 	bool is_intercepted = false;
 
 	if (p->im->is_direct && p->is_script)
@@ -338,7 +340,7 @@ pm2_add_mode(struct pm2 *p)
 	}
 	if (p->program.is_node && uses_messages(p) && !is_intercepted)
 		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
-	else if (p->program.is_node && !is_intercepted)
+	else if (probes_port || (p->program.is_node && !is_intercepted))
 		KEY(p,
 		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
 		    "node`, unless the app forks its own cluster",
