@@ -85,6 +85,22 @@ prints() {
 	fact_is primary false
 }
 
+@test "a server that does not speak HTTP survives a rejection after its first client" {
+	need curl
+	cat > server.js <<- END
+		require('net').createServer((client) => client.on('error', () => {}).once('data', async () => {
+			client.end('HTTP/1.0 200 OK\\r\\n\\r\\n');
+			throw new Error('no mail');
+		})).listen($PORT, '127.0.0.1');
+	END
+	app "instances: 1"
+	deploy
+	pid=$(brood pid web)
+	curl -sf -m 60 "http://127.0.0.1:$PORT/"
+	retry_until 30 prints 'Unhandled rejection: Error: no mail' brood logs web --nostream
+	[ "$(brood pid web)" = "$pid" ]
+}
+
 @test "a rejection is fatal until a client has been served, which a health check or a 500 is not" {
 	app "instances: 1"
 	deploy --set ready=http:/

@@ -603,21 +603,38 @@ function loadAddon() {
 
 /* -- Programs that were written for another process manager. */
 
-/* Returns a function that tells whether this process has served a client. A request alone proves nothing,
- * since a bad release may throw on each. The master's health checks identify themselves. */
+/* Returns a function that tells whether this process has served a client. An HTTP request alone proves
+ * nothing, since a bad release may throw on each, and the master's health checks identify themselves.
+ * In other protocols, and after an upgrade, no status tells how it went, so any use counts. */
 function watchForSuccess() {
 	const finish = diagnostics.channel('http.server.response.finish');
+	const others = new Set();
 	let hasServed = false;
-	const onFinish = ({request, response}) => {
-		if (response.statusCode >= 400 || request.headers['user-agent'] === 'brood')
-			return;
-		hasServed = true;
-		/* Not at once, or Node.js 20 would skip the next subscriber. */
-		process.nextTick(() => finish.unsubscribe(onFinish));
+	const isUsed = (socket) => (speaksHttp(socket.server) ? socket.bytesWritten : socket.bytesRead) > 0;
+	const stop = () => {
+		serverSocket.unsubscribe(onSocket);
+		requestStart.unsubscribe(onRequest);
+		finish.unsubscribe(onFinish);
+		others.clear();
 	};
+	const succeed = () => {
+		hasServed = true;
+		process.nextTick(stop); /* or Node.js 20 would skip the next subscriber */
+	};
+	const onSocket = ({socket}) => {
+		if (!socket.server || (socket.server.setSecureContext && speaksHttp(socket.server)))
+			return; /* its requests arrive on another socket */
+		others.add(socket);
+		socket.once('close', () => others.delete(socket) && isUsed(socket) && succeed());
+	};
+	const onRequest = ({socket}) => others.delete(socket);
+	const onFinish = ({request, response}) =>
+		response.statusCode < 400 && request.headers['user-agent'] !== 'brood' && succeed();
 
+	serverSocket.subscribe(onSocket);
+	requestStart.subscribe(onRequest);
 	finish.subscribe(onFinish);
-	return () => hasServed;
+	return () => hasServed || [...others].some(isUsed);
 }
 
 /* A rejection during startup stays fatal, so that a bad release fails and a late database is retried.
