@@ -12,6 +12,10 @@ setup() {
 	cat > server.py << 'END'
 import contextlib, os, select, socket, sys, threading, time
 way, where = sys.argv[1:]
+if os.path.exists("metrics"):
+    metrics = socket.create_server(("127.0.0.1", int(open("metrics").read())))
+    threading.Thread(target=lambda: [metrics.accept()[0].close() for _ in iter(int, 1)]).start()
+    time.sleep(0.3)
 if where.isdigit():
     listener = socket.create_server(("127.0.0.1", int(where)))
 else:
@@ -119,6 +123,16 @@ takes_good_release() {
 	start_web thread "$PORT" 'ready = http:/'
 	refuses_hanging_release
 	answer_is old
+	stop_master
+}
+
+@test "so is one that serves only its metrics port, which opens first" {
+	echo "$PORT" > metrics
+	free_port
+	start_web thread "$PORT"
+	refuses_hanging_release
+	answer_is old
+	takes_good_release
 	stop_master
 }
 

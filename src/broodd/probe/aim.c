@@ -72,6 +72,24 @@ is_shared(const struct listener *ls)
 	return ls && ls->kind != LISTEN_UDP && ls->shape != LISTENER_STEERED;
 }
 
+/* A metrics port may open first, and be served by a thread or a parent that needs no app. */
+static const struct listener *
+choose_lease(const struct proc *proc, const struct worker *w)
+{
+	const struct worker *old = w->slot->current;
+	const struct listener *first = NULL;
+
+	for (const struct lease *at = proc->leases; at; at = at->next) {
+		if (!is_shared(at->listener) || !ports_address(at))
+			continue;
+		if (first && w->slot->next == w && old && aim_awaits(old, at->listener) > 0 &&
+		    aim_awaits(w, at->listener) == 0)
+			return at->listener;
+		first = first ? first : at->listener;
+	}
+	return first;
+}
+
 size_t
 aim_list_shared(
     struct loop *l, const struct worker *w, const struct listener *ret[CONF_LISTENERS_MAX])
@@ -83,9 +101,8 @@ aim_list_shared(
 	for (size_t i = 0; i < la->app->listen_len && i < la->listeners_len; i++)
 		if (is_shared(la->listeners[i]))
 			ret[len++] = la->listeners[i];
-	for (const struct lease *at = proc ? proc->leases : NULL; at && len == 0; at = at->next)
-		if (is_shared(at->listener) && ports_address(at))
-			ret[len++] = at->listener;
+	if (len == 0 && proc && (ret[0] = choose_lease(proc, w)))
+		len = 1;
 	if (len == 0 && is_shared(la->offer) && w->generation->offered && !w->shown.listens)
 		ret[len++] = la->offer;
 	return len;

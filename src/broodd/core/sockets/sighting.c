@@ -55,7 +55,7 @@ bool
 sighting_is_wanted(const struct worker *w)
 {
 	if (w->ready_us == 0)
-		return sighting_is_required(w);
+		return sighting_is_required(w) && !requirement_missing_address(w);
 	return find_starting(w->slot) && !(w->slot->evidence & EVIDENCE_ACCEPT);
 }
 
@@ -77,7 +77,7 @@ sighting_test_old(struct worker *old)
 void
 sighting_test_new(struct worker *w)
 {
-	if (sighting_is_required(w))
+	if (sighting_is_wanted(w))
 		start_test(w);
 }
 

@@ -20,7 +20,8 @@ bool sighting_is_required(const struct worker *w);
 bool sighting_is_wanted(const struct worker *w);
 /* Tests a worker that is about to be replaced, unless its slot already has the evidence. old may be NULL. */
 void sighting_test_old(struct worker *old);
-/* Tests a starting worker if that is required. A test that is under way checks again at once. */
+/* Tests a starting worker if that is required, once it has all its addresses.
+ * A test that is under way checks again at once. */
 void sighting_test_new(struct worker *w);
 /* Logs that a replacement is about to become ready although it was not seen to accept, if that is so. */
 void sighting_note_assumption(struct worker *w);
