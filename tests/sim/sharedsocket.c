@@ -8,8 +8,8 @@
 #include "step.h"
 #include "timeline.h"
 
-#define RELOADS  3
-#define FOREVER  (1000000 * SEC)
+#define RELOADS    3
+#define FOREVER    (1000000 * SEC)
 #define TIMEOUT_MS 12000
 
 void

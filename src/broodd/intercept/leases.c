@@ -80,7 +80,8 @@ mark_helpers(struct proc *p, struct launch *la, struct lease *added)
 		if (is_asked(added) && descends_from(p, added->pid, old->pid)) {
 			added->is_helpers = true;
 		} else if (is_asked(old) && !old->is_helpers &&
-		           (descends_from(p, old->pid, added->pid) || is_internal(la, old, added))) {
+		           (descends_from(p, old->pid, added->pid) ||
+		               is_internal(la, old, added))) {
 			launch_prefer_listener(la, added->listener, old->listener);
 			ports_forget(p, old);
 			old->is_helpers = true;

@@ -179,7 +179,9 @@ static void on_timer(uv_timer_t *timer);
 static void
 schedule_check(struct shared_test *t, uint64_t now_us)
 {
-	uint64_t ms = t->held.look ? 1 : t->fd >= 0 ? CONNECTED_MS : 2 + (now_us - t->began_us) / 4000;
+	uint64_t ms = t->held.look ? 1
+	              : t->fd >= 0 ? CONNECTED_MS
+	                           : 2 + (now_us - t->began_us) / 4000;
 
 	uv_update_time(&t->l->uv); /* timers count from the loop's cached time */
 	(void)uv_timer_start(&t->timer, on_timer, ms < INTERVAL_MAX_MS ? ms : INTERVAL_MAX_MS, 0);

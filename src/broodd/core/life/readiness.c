@@ -30,10 +30,10 @@
 #include "broodd/core/life/worker.h"
 #include "lib/util/units.h"
 
-#define STARVED_MIN_US  100000 /* a deadline is not postponed by less */
-#define SAMPLE_RETRY_MS 1000
+#define STARVED_MIN_US   100000 /* a deadline is not postponed by less */
+#define SAMPLE_RETRY_MS  1000
 #define SERVICE_RETRY_MS 500
-#define STRETCH_MAX     20 /* times ready_timeout */
+#define STRETCH_MAX      20 /* times ready_timeout */
 
 static bool
 is_probed_by_connection(const struct worker *w)
