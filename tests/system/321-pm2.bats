@@ -312,6 +312,7 @@ serves() {
 @test "a stalled reader of pm2-runtime holds up neither the app nor its log file" {
 	echo 'seq 1000000; exec sleep 1000' > job.sh
 	mkfifo printed
+	# shellcheck disable=SC2217 # it must not read
 	sleep 1000 < printed 3>&- &
 	reader=$!
 	PIDS+=("$reader")

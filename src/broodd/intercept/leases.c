@@ -63,8 +63,8 @@ descends_from(const struct proc *p, pid_t pid, pid_t ancestor)
 	return false;
 }
 
-/* Behind npm, a UNIX socket is the server's address only if no TCP port follows. One that an earlier
- * release has served on stays an address. */
+/* Behind npm, a UNIX socket is the server's address only if no TCP port follows. A socket on which an
+ * earlier release has served stays an address. */
 static bool
 is_internal(const struct launch *la, const struct lease *old, const struct lease *added)
 {

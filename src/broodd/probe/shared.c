@@ -75,7 +75,7 @@ pause_others(struct shared_test *t, const struct worker *w)
 }
 
 /* The connection stays silent, so that a server keeps it open. If only this release can accept it, a response
- * is evidence too, and the end of the input asks for one. That also gets past TCP_DEFER_ACCEPT. */
+ * is evidence too, and the end of the input asks for one. A FIN also gets past TCP_DEFER_ACCEPT. */
 static void
 connect_to_socket(struct shared_test *t, const struct worker *w, uint64_t now_us)
 {
@@ -140,7 +140,7 @@ inspect_connections(struct shared_test *t, const struct worker *w)
 }
 
 /* Servers log connections without a request, and a few fail on them. So a new worker gets none as long as it
- * can be expected to wait in the open, like the old one. */
+ * can be expected to wait visibly, as the old one does. */
 static bool
 needs_connection(struct shared_test *t, const struct worker *w, int waiting, uint64_t now_us)
 {
@@ -187,7 +187,7 @@ schedule_check(struct shared_test *t, uint64_t now_us)
 	(void)uv_timer_start(&t->timer, on_timer, ms < INTERVAL_MAX_MS ? ms : INTERVAL_MAX_MS, 0);
 }
 
-/* Go registers a socket as soon as it listens. That counts once the release has shown that it then accepts. */
+/* Go registers a socket as soon as it listens, so a registration counts only after one new worker has accepted. */
 static void
 check_worker(struct shared_test *t, const struct worker *w)
 {
