@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -339,11 +340,25 @@ const struct brood_route answer_routes[] = {
     {NULL, NULL},
 };
 
+/* The router would accept other spellings of /crash, which a proxy's access rules may not know. */
+static bool
+is_respelled_read(const struct brood_request *r)
+{
+	const char *method = brood_request_method(r), *target = brood_request_target(r);
+	bool is_ours = *target == '/' || strncasecmp(target, "http://", 7) == 0;
+
+	return (!is_ours || target[strcspn(target, "%?#")] == '%') &&
+	       (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
+}
+
 void
 answer_request(struct brood_request *r, void *data)
 {
 	struct door *d = data;
 
 	d->hello->requests++;
-	brood_router_dispatch(d->hello->router, r, d);
+	if (is_respelled_read(r))
+		answer_not_found(r, d);
+	else
+		brood_router_dispatch(d->hello->router, r, d);
 }

@@ -301,17 +301,29 @@ const struct brood_route site_routes[] = {
     {NULL, NULL},
 };
 
+/* The router would accept other spellings of a path, which a proxy's access rules may not know. */
+static bool
+is_respelled_read(const struct brood_request *r)
+{
+	const char *method = brood_request_method(r), *target = brood_request_target(r);
+
+	return (*target != '/' || target[strcspn(target, "%?#")] == '%') &&
+	       (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
+}
+
 void
 site_on_request(struct brood_request *r, void *data)
 {
 	struct httpd *h = data;
 
-	if (hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts))
-		brood_router_dispatch(h->router, r, h);
-	else
+	if (!hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts))
 		respond_text(r, 403,
 		    "Unknown host name. If it is correct, add it to hosts in the [http] section; "
 		    "see brood.conf(5).\n");
+	else if (is_respelled_read(r))
+		respond_not_found(r, h);
+	else
+		brood_router_dispatch(h->router, r, h);
 }
 
 /* --- the last hour ------------------------------------------------------------------------------- */

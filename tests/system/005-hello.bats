@@ -76,7 +76,8 @@ expect_statuses() {
 	start_hello
 	for case in "/healthz 200" "/nothing 404" "/io 400" "/io?ms=abc 400" "/io?ms=1&ms=2 400" \
 		"/cpu?ms=999999999 400" "/cpu?ms=5 200" "/cpu-offload?ms=5 200" \
-		"/cpu-offload?ms=5&by=thread 200" "/cpu-offload?ms=5&by=me 400" "/io?ms=5 200" "/io?x=1&ms=0 200"; do
+		"/cpu-offload?ms=5&by=thread 200" "/cpu-offload?ms=5&by=me 400" "/io?ms=5 200" "/io?x=1&ms=0 200" \
+		"/%68ealthz 404" "/healthz?x=%20 200"; do
 		run -0 curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$PORT${case% *}"
 		[ "$output" = "${case#* }" ] || { echo "$case: $output"; return 1; }
 	done

@@ -129,6 +129,10 @@ has_last_words() {
 	grep -qi '^allow: GET, HEAD' "$T/head"
 	is 404 /nothing
 	is 404 //livez
+	is 404 /%6civez
+	is 405 /%6civez -d x=1
+	is 404 / --request-target http://localhost/livez
+	is 200 /livez?x=%20
 	is 200 /livez -H 'Host: status.example.com:80'
 	is 200 /livez -H 'Host: localhost'
 	is 403 /livez -H 'Host: evil.example'

@@ -513,6 +513,40 @@ START_TEST(a_handler_may_close_connections_that_arrived_with_its_own)
 END_TEST
 
 static int
+read_prefix(void *fd)
+{
+	char prefix;
+
+	return brood_read(*(int *)fd, &prefix, 1) == 1 ? 0 : -EIO;
+}
+
+static void
+count_polls(uv_handle_t *handle, void *n)
+{
+	*(int *)n += handle->type == UV_POLL && !uv_is_closing(handle);
+}
+
+/* A task's leftover handle would make libuv refuse the next descriptor with that number. */
+START_TEST(the_server_takes_a_descriptor_over_from_tasks)
+{
+	struct bed b;
+	int fds[2], n_before = 0, n_after = 0;
+
+	bed_open(&b, NULL);
+	uv_walk(brood_uv(b.loop), count_polls, &n_before);
+	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	brood_detach(brood_go(b.loop, 0, read_prefix, &fds[0]));
+	bed_say(&b, fds[1], "." LAST_GET);
+	BED_UNTIL(&b, !uv_loop_alive(brood_uv(b.loop)));
+	ck_assert_int_eq(brood_http_serve(b.http, fds[0]), 0);
+	expect_end(&b, fds[1], "200 ");
+	uv_walk(brood_uv(b.loop), count_polls, &n_after);
+	ck_assert_int_eq(n_after, n_before);
+	bed_close(&b);
+}
+END_TEST
+
+static int
 wait_for_ever(void *chan)
 {
 	void *value;
@@ -1159,6 +1193,7 @@ main(void)
 	tcase_add_loop_test(tc, one_request_needs_no_handle, 0, 2);
 	tcase_add_test(tc, a_silent_connection_is_forgotten_although_a_child_has_its_socket);
 	tcase_add_test(tc, a_handler_may_close_connections_that_arrived_with_its_own);
+	tcase_add_test(tc, the_server_takes_a_descriptor_over_from_tasks);
 	tcase_add_test(tc, a_server_without_connections_hides_no_deadlock);
 	tcase_add_test(tc, who_is_too_slow_is_told_so);
 	tcase_add_test(tc, a_request_gets_its_time_once_however_it_comes);

@@ -18,6 +18,7 @@ static struct {
 	bool stops_after_turn, has_turned;
 	bool uses_on_room, declares_length, is_canceled, is_done;
 	int n_written, result;
+	double began_s, refused_s; /* the latter of the last -EAGAIN; 0: none */
 	struct brood_request *request;
 } writer;
 
@@ -43,8 +44,10 @@ write_rows(struct brood_request *r, void *arg)
 		if (writer.client >= 0)
 			bed_read(writer.client, &writer.received);
 	}
-	if (writer.result == -EAGAIN && writer.uses_on_room)
+	if (writer.result == -EAGAIN && writer.uses_on_room) {
+		writer.refused_s = bed_seconds();
 		return;
+	}
 	if (writer.result != -EBADF)
 		(void)brood_respond_end(r);
 	writer.is_done = true;
@@ -58,6 +61,7 @@ on_request(struct brood_request *r, void *bed)
 		return;
 	}
 	writer.request = r;
+	writer.began_s = bed_seconds();
 	if (writer.is_canceled)
 		brood_cancel(brood_self());
 	if (writer.declares_length)
@@ -127,6 +131,21 @@ START_TEST(a_writer_that_cannot_wait_still_writes)
 	bed_say(&b, fd, "GET /rows" REST);
 	expect_answers(&b, fd, 0, "200 ");
 	ck_assert_int_eq(writer.n_written, N_ROWS);
+	close_bed(&b, fd);
+}
+END_TEST
+
+/* A program may drop a client at the first -EAGAIN. */
+START_TEST(a_short_burst_is_not_refused)
+{
+	struct bed b;
+	int fd = open_bed(&b, false, HOUR_MS);
+
+	writer.n_rows = N_ROWS;
+	bed_say(&b, fd, "GET /rows" REST);
+	expect_answers(&b, fd, 0, "200 ");
+	/* A starved process can use up even the long slice. */
+	ck_assert(writer.refused_s == 0 || writer.refused_s - writer.began_s >= 1);
 	close_bed(&b, fd);
 }
 END_TEST
@@ -204,13 +223,30 @@ END_TEST
 START_TEST(head_does_not_spin_a_writer_that_cannot_wait)
 {
 	struct bed b;
-	int fd = open_bed(&b, _i == 0, HOUR_MS);
+	int fd = open_bed(&b, _i == 0, _i == 2 ? 100 : HOUR_MS);
 
 	writer.uses_on_room = false;
 	writer.is_canceled = _i == 0;
 	bed_say(&b, fd, "HEAD /rows" REST);
+	if (_i != 2)
+		(void)shutdown(fd, SHUT_WR);
 	BED_UNTIL(&b, writer.is_done);
-	ck_assert_int_eq(writer.result, _i == 0 ? -ECANCELED : -EAGAIN);
+	ck_assert_int_eq(writer.result, -EPIPE);
+	close_bed(&b, fd);
+}
+END_TEST
+
+START_TEST(a_writer_that_cannot_wait_may_finish_while_its_head_client_stays)
+{
+	struct bed b;
+	int fd = open_bed(&b, false, HOUR_MS);
+
+	writer.uses_on_room = false;
+	writer.n_rows = 1300;
+	bed_say(&b, fd, "HEAD /rows" REST "GET /" REST);
+	BED_UNTIL(&b, writer.is_done);
+	ck_assert_int_eq(writer.n_written, writer.n_rows);
+	expect_answers(&b, fd, 1, "200 404 ");
 	close_bed(&b, fd);
 }
 END_TEST
@@ -221,10 +257,12 @@ add_tests(TCase *tc)
 	tcase_set_timeout(tc, 120);
 	tcase_add_loop_test(tc, the_loop_turns_while_a_client_keeps_up, 0, 2);
 	tcase_add_loop_test(tc, a_writer_that_cannot_wait_still_writes, 0, 2);
+	tcase_add_test(tc, a_short_burst_is_not_refused);
 	tcase_add_test(tc, a_response_may_be_ended_while_its_writer_yields);
 	tcase_add_loop_test(tc, a_finite_response_to_head_does_not_fail, 0, 3);
 	tcase_add_loop_test(tc, an_endless_response_to_head_ends, 0, N_CLIENTS + 2);
-	tcase_add_loop_test(tc, head_does_not_spin_a_writer_that_cannot_wait, 0, 2);
+	tcase_add_loop_test(tc, head_does_not_spin_a_writer_that_cannot_wait, 0, 3);
+	tcase_add_test(tc, a_writer_that_cannot_wait_may_finish_while_its_head_client_stays);
 }
 
 int

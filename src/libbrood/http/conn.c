@@ -1073,6 +1073,7 @@ conn_open(struct brood_http *http, int fd)
 		server_tell_closed(http);
 		return -ENOMEM;
 	}
+	loop_take_fd(http->loop, fd);
 	/* Not when a handler asks: the client may have gone by then. If fd is unusable, libuv says why. */
 	if (getpeername(fd, (struct sockaddr *)&c->peer, &peer_len) < 0)
 		r = open_poll(c);

@@ -21,10 +21,12 @@
 /* Status line, Date, Content-Length or Transfer-Encoding, Connection, the names of headers. */
 #define HEAD_MAX 512
 /* A writer yields once it exceeds both limits. For on_room that means -EAGAIN, which a program
- * may take for a slow client, so its slice is longer. */
+ * may take for a slow client, so its slice is longer, especially if a socket could hold the burst. */
 #define SLICE_PIECES     16
 #define TASK_SLICE_MS    2
 #define ON_ROOM_SLICE_MS 50
+#define SMALL_SLICE_MS   1000
+#define SMALL_BYTES      65536
 
 _Static_assert(HEAD_MAX + TYPE_MAX + EXTRA_MAX <= HTTP_OUT_MAX, "a head fits");
 
@@ -365,27 +367,32 @@ on_next_turn(struct brood_loop *loop, void *arg)
 /* A client that keeps up never makes the writer wait, so the writer would hold the loop. Returns 0, or
  * the error of the write. */
 static int
-share_loop(struct brood_request *r)
+share_loop(struct brood_request *r, size_t len)
 {
 	struct brood_loop *loop = r->http->loop;
 	struct burst *b = &r->http->burst;
-	uint64_t held_ms;
+	uint64_t held_ms, on_room_ms;
 	int result;
 
 	if (b->request != r || b->turn != loop->stats.turns)
 		*b = (struct burst){.request = r, .turn = loop->stats.turns, .began_ns = uv_hrtime()};
+	b->n_bytes += len;
 	if (++b->n_pieces <= SLICE_PIECES)
 		return 0;
 	held_ms = (uv_hrtime() - b->began_ns) / 1000000;
-	if (held_ms < (r->room.fn != NULL ? ON_ROOM_SLICE_MS : TASK_SLICE_MS))
+	on_room_ms = b->n_bytes > SMALL_BYTES ? ON_ROOM_SLICE_MS : SMALL_SLICE_MS;
+	if (held_ms < (r->room.fn != NULL ? on_room_ms : TASK_SLICE_MS))
 		return 0;
 	if (r->next_turn == 0)
 		r->next_turn = brood_set_immediate(loop, on_next_turn, r);
 	result = r->next_turn != 0 ? waiter_wait(&r->room, loop) : 0;
-	if (result == -EBADF || r->room.fn != NULL)
+	if (result == 0 || result == -EBADF || r->room.fn != NULL)
 		return result;
 	/* A caller that cannot wait may write until the socket is full. For HEAD, it never is. */
-	return request_is_open_ended_head(r) && held_ms >= HEAD_GRACE_MS ? result : 0;
+	if (!request_is_open_ended_head(r) || held_ms < HEAD_GRACE_MS)
+		return 0;
+	(void)out_flush(r->conn);
+	return conn_is_gone(r->conn) || held_ms >= r->http->options.idle_ms ? -EPIPE : 0;
 }
 
 int
@@ -399,7 +406,7 @@ brood_respond_write(struct brood_request *r, const void *data, size_t len)
 		return -EINVAL;
 	if (r->has_length && len > r->left)
 		return -EMSGSIZE;
-	result = conn_is_closing(c) ? 0 : share_loop(r);
+	result = conn_is_closing(c) ? 0 : share_loop(r, len);
 	while (result == 0 && !conn_is_closing(c) && conn_is_full(c))
 		result = waiter_wait(&r->room, r->http->loop);
 	if (result < 0)

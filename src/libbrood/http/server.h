@@ -30,7 +30,7 @@ struct rest;
 /* Consecutive writes to one response, in one turn of the loop. */
 struct burst {
 	const struct brood_request *request; /* only compared */
-	uint64_t turn, began_ns;
+	uint64_t turn, began_ns, n_bytes;
 	unsigned n_pieces;
 };
 

@@ -151,8 +151,9 @@ void loop_move_here(struct brood_loop *loop);
 void loop_expect(struct brood_loop *loop);
 void loop_unexpect(struct brood_loop *loop);
 
-/* uv_poll_init() for a descriptor that the library takes over. Tasks may have used it, or an earlier one
- * with its number that was closed with close(2). */
+/* The library takes a descriptor over. Tasks may have used it, or an earlier one with its number that was
+ * closed with close(2). loop_poll_init() then calls uv_poll_init(). */
+void loop_take_fd(struct brood_loop *loop, int fd);
 int loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd);
 
 /* A close callback that frees handle->data with mem_free(). */

@@ -754,8 +754,8 @@ watch_detach(struct watch *w)
 	dismiss(w, WRITING);
 }
 
-int
-loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd)
+void
+loop_take_fd(struct brood_loop *loop, int fd)
 {
 	struct watch *w = loop->tasks != NULL ? find(loop->tasks, fd) : NULL;
 
@@ -763,6 +763,12 @@ loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd)
 		watch_detach(w);
 		watch_free(w);
 	}
+}
+
+int
+loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd)
+{
+	loop_take_fd(loop, fd);
 	return uv_poll_init(&loop->uv, poll, fd);
 }
 
