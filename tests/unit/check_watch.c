@@ -3,6 +3,7 @@
  * on real sockets, with the test as the worker.
  */
 #include <check.h>
+#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -148,9 +149,59 @@ START_TEST(an_unfinished_handshake_holds_it_for_four_seconds)
 	uint64_t began_us = clock_now_us();
 	int client = begin_handshake();
 
+	f.generation.moves_queues = true;
 	watch_worker(1, WATCH_EMPTY);
 	comes_out(1, EVENT_EMPTIED);
 	ck_assert_uint_ge(clock_now_us() - began_us, 4000 * 1000);
+	ck_assert(f.last.emptied.leaves_handshakes);
+	ck_assert_int_eq(close(client), 0);
+}
+END_TEST
+
+/* Starts a handshake whose client never sees the answer. */
+static int
+vanish(void)
+{
+	struct sock_filter drop = {.code = BPF_RET | BPF_K};
+	const struct sock_fprog deaf = {.len = 1, .filter = &drop};
+	struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(f.ls->port)};
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+
+	to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &deaf, sizeof(deaf)), 0);
+	ck_assert_int_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), -1);
+	return fd;
+}
+
+START_TEST(a_client_that_cannot_be_moved_holds_it_longer_unless_it_has_vanished)
+{
+	int client = begin_handshake(), vanished = vanish();
+
+	f.generation.moves_queues = false;
+	watch_worker(1, WATCH_EMPTY);
+	fake_loop_pass(&f, 4500);
+	ck_assert_uint_eq(f.events, 0);
+	ck_assert_int_eq(write(client, "x", 1), 1);
+	ck_assert_int_eq(
+	    poll(&(struct pollfd){.fd = fake_loop_fd(&f, 1, 0), .events = POLLIN}, 1, FAKE_LONG_MS), 1);
+	ck_assert_int_eq(close(fake_loop_accept(&f, 1, 0)), 0);
+	comes_out(1, EVENT_EMPTIED);
+	ck_assert(f.last.emptied.leaves_handshakes);
+	ck_assert_int_eq(close(client), 0);
+	ck_assert_int_eq(close(vanished), 0);
+}
+END_TEST
+
+START_TEST(stop_timeout_bounds_the_wait_for_a_handshake)
+{
+	uint64_t began_us = clock_now_us();
+	int client = begin_handshake();
+
+	f.conf.stop_timeout_ms = 800;
+	f.generation.moves_queues = _i == 0;
+	watch_worker(1, WATCH_EMPTY);
+	comes_out(1, EVENT_EMPTIED);
+	ck_assert_uint_ge(clock_now_us() - began_us, (_i == 0 ? 200 : 300) * 1000);
 	ck_assert(f.last.emptied.leaves_handshakes);
 	ck_assert_int_eq(close(client), 0);
 }
@@ -255,6 +306,8 @@ add_tests(TCase *tcase)
 	tcase_add_test(tcase, no_more_is_no_more);
 	tcase_add_test(tcase, a_shared_socket_is_not_waited_for);
 	tcase_add_test(tcase, an_unfinished_handshake_holds_it_for_four_seconds);
+	tcase_add_test(tcase, a_client_that_cannot_be_moved_holds_it_longer_unless_it_has_vanished);
+	tcase_add_loop_test(tcase, stop_timeout_bounds_the_wait_for_a_handshake, 0, 2);
 	tcase_add_test(tcase, a_socket_that_stays_in_service_awaits_no_handshake);
 	tcase_add_test(tcase, a_fresh_connection_holds_it_for_a_while);
 	tcase_add_test(tcase, a_request_inside_holds_it);

@@ -159,14 +159,18 @@ is_resuming(const struct watch *x, const struct worker *w)
 	       !freeze_has_resumed(w->pid);
 }
 
+static uint64_t
+age_ms(const struct watch *x)
+{
+	return (clock_now_us() - x->began_us) / 1000;
+}
+
 /* Returns true during the first limit_ms of the watch. The whole drain gets half of stop_timeout, so each of
  * its two watches may spend a quarter on clients that have sent no request. */
 static bool
 may_await_clients(const struct watch *x, const struct worker *w, uint64_t limit_ms)
 {
-	uint64_t age_ms = (clock_now_us() - x->began_us) / 1000;
-
-	return age_ms < limit_ms && age_ms < w->generation->conf->stop_timeout_ms / 4;
+	return age_ms(x) < limit_ms && age_ms(x) < w->generation->conf->stop_timeout_ms / 4;
 }
 
 static bool
@@ -243,13 +247,18 @@ get_handshakes(const struct watch *x, const struct listener *ls, int fd)
 	return s;
 }
 
+static bool
+can_move_queue(const struct worker *w)
+{
+	return w->generation->moves_queues && !steer_is_sticky(w->app);
+}
+
 /* Returns true if nobody serves until w has exited, and its successor then gets what is queued at its socket.
  * Prompt handshakes are still awaited, or their clients could reach the successor before it is ready. */
 static bool
 hands_queue_to_successor(const struct worker *w)
 {
-	return (app_is_restarting(w->app) || leave_keeps_clients_waiting(w)) &&
-	       w->generation->moves_queues && !steer_is_sticky(w->app);
+	return (app_is_restarting(w->app) || leave_keeps_clients_waiting(w)) && can_move_queue(w);
 }
 
 static void
@@ -285,6 +294,16 @@ are_left(struct pending_handshakes *s)
 	return s->left > 0;
 }
 
+/* A late client that cannot be moved may never be served, so it gets most of the drain's time. With
+ * TCP_DEFER_ACCEPT, a handshake lasts until the client sends its request. */
+static bool
+may_await_handshakes(const struct watch *x, const struct worker *w)
+{
+	if (can_move_queue(w))
+		return may_await_clients(x, w, HANDSHAKES_MS);
+	return age_ms(x) < w->generation->conf->stop_timeout_ms / 8 * 3;
+}
+
 /* At a socket that stays in service, a late client is like any other. */
 static bool
 awaits_handshakes(struct watch *x, const struct worker *w)
@@ -292,9 +311,14 @@ awaits_handshakes(struct watch *x, const struct worker *w)
 	if (steer_reaches(w->app, worker_home(w), w->seat))
 		return false;
 	for (size_t i = 0; i < listeners_len(w); i++) {
-		if (!are_left(x->handshakes[i]))
+		struct pending_handshakes *s = x->handshakes[i];
+
+		if (s && s->left > 0 && age_ms(x) >= HANDSHAKES_MS)
+			s->list.skips_retried = true; /* their clients have vanished */
+		x->leaves_handshakes |= s && s->list.skips_retried;
+		if (!are_left(s))
 			continue;
-		if (may_await_clients(x, w, HANDSHAKES_MS))
+		if (may_await_handshakes(x, w))
 			return true;
 		x->leaves_handshakes = true;
 	}
