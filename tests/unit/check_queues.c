@@ -148,6 +148,21 @@ START_TEST(a_stalled_queue_ticks_slowly_and_hides_no_other)
 }
 END_TEST
 
+static void
+count_poll(uv_handle_t *h, void *count)
+{
+	*(unsigned *)count += h->type == UV_POLL && uv_is_active(h);
+}
+
+static unsigned
+count_polls(void)
+{
+	unsigned count = 0;
+
+	uv_walk(&f.l.uv, count_poll, &count);
+	return count;
+}
+
 /* At a peak every worker is briefly stalled, and a long stall_after has the same effect. */
 START_TEST(a_busy_queue_ticks_slowly_and_hides_no_other)
 {
@@ -164,6 +179,8 @@ START_TEST(a_busy_queue_ticks_slowly_and_hides_no_other)
 	fake_loop_pass(&f, 300);
 	/* A few while the period grows, then one each 16 ms. */
 	ck_assert_uint_le(f.looks - looks, 10 + (clock_now_us() - began_us) / 16000);
+	/* The timer and the epoll set, so that the next client does not wait for a tick. */
+	ck_assert_uint_eq(count_polls(), 2);
 	clients[1] = fake_loop_connect(&f, 0, 0);
 	ck_assert(comes_to(0, 0, 1));
 	ck_assert_int_eq(close(fake_loop_accept(&f, 2, 0)), 0);
