@@ -33,6 +33,8 @@ def serve(client):
         request = client.recv(4096)
         if not request:
             open("tested", "w").close()
+        if b"/reload" in request:
+            assert os.system("sh reload.sh") == 0
         if b"/hold" in request:
             open("holding", "w").close()
             while os.path.exists("holding"):
@@ -165,6 +167,16 @@ takes_good_release() {
 	run ! ended "$SPAWNED"
 	rm holding
 	wait "$SPAWNED"
+	retry_until 60 left_all
+	answer_is new
+	stop_master
+}
+
+@test "a request can wait for a reload of its own app" {
+	start_web thread "$T/web.sock"
+	echo new > release
+	echo "'$(command -v brood)' -i $NAME --run-dir '$RUN_DIR' reload web" > reload.sh
+	[ "$(ask /reload)" = old ]
 	retry_until 60 left_all
 	answer_is new
 	stop_master

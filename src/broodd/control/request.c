@@ -35,7 +35,10 @@
 #include "broodd/worker/channel.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
+
+#define ANCESTORS_MAX 16
 
 static bool
 must_mask(const struct client *c)
@@ -158,6 +161,19 @@ waiters_free(struct client *c)
 	}
 }
 
+/* Returns the worker that the client's process descends from, as a deploy webhook does, or 0. */
+static worker_id
+find_caller(const struct client *c)
+{
+	struct cred_peer peer;
+	pid_t pid = cred_peer(c->fd, &peer) == 0 ? peer.pid : 0;
+	const struct proc *p = NULL;
+
+	for (int i = 0; i < ANCESTORS_MAX && pid > 1 && !p; i++, pid = proc_parent(pid))
+		p = procs_find_pid(c->control->loop, pid);
+	return p ? p->worker : 0;
+}
+
 /* Creates a waiter for n operations, with their request ids. Returns NULL if memory is short. */
 static struct waiter *
 waiter_new(struct client *c, const json_t *id, const char *app, size_t n)
@@ -183,6 +199,7 @@ waiter_new(struct client *c, const json_t *id, const char *app, size_t n)
 	(void)snprintf(w->app, sizeof(w->app), "%s", app);
 	w->since_ms = clock_wall_ms();
 	LL_PREPEND(c->waiters, w);
+	core_set_caller(c->control->loop->core, find_caller(c));
 	return w;
 }
 

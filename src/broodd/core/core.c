@@ -86,6 +86,12 @@ core_free(struct core *c)
 }
 
 void
+core_set_caller(struct core *c, worker_id worker)
+{
+	c->caller = worker;
+}
+
+void
 core_set_exit_when(struct core *c, enum conf_exit_when when)
 {
 	c->exit_when = when;

@@ -280,8 +280,9 @@ ready_on_tested(struct worker *w, const struct event *ev)
 	enum ready_by by = ev->probed.kind == PROBE_HTTP ? READY_BY_HTTP : READY_BY_ACCEPT;
 
 	if (ev->probed.unknown) {
-		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)",
-		    ev->probed.what ? ev->probed.what : "?");
+		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)%s",
+		    ev->probed.what ? ev->probed.what : "?",
+		    sighting_is_required(w) ? "" : "; assuming that it will serve");
 		w->shown.judged = w->startup.untestable = is_offer_settled(w);
 		if (testplan_gap(w) == GAP_NONE || testplan_gap(w) == GAP_SETTLE)
 			begin_wait(w, WAIT_SETTLE);

@@ -539,7 +539,8 @@ has_accepting_old_worker(const struct app *a)
 	for (unsigned i = 0; i < a->slots_len; i++)
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
 			if (w->state == WORKER_DRAINING && w->step < LEAVE_ASKED &&
-			    w->generation != a->generation && worker_shares_socket(w))
+			    w->generation != a->generation && worker_shares_socket(w) &&
+			    w->id != a->core->caller)
 				return true;
 	return false;
 }

@@ -42,6 +42,7 @@ static const struct member core_rows[] = {
     REBUILT(apps),
     REBUILT(workers),
     SAVED("last_worker", last_worker),
+    REBUILT(caller),
     REBUILT(last_revision),
     REBUILT(advanced_revision),
     REBUILT(alive),
