@@ -338,6 +338,13 @@ go_on_with_next(struct slot *s, const struct death *d)
 	slot_set_state(s, SLOT_STARTING, d->reason);
 }
 
+/* The first case that applies decides, so the order matters:
+ *   1. A spare, or a slot that is no longer wanted, needs no worker.
+ *   2. A death that says nothing about the release is excused: a missing keeper, or a migration's retry.
+ *   3. A release that is still on trial fails before a spare or a replacement can hide the death.
+ *   4. A process that exists takes over: a parked spare, or else the replacement that is starting.
+ *   5. A finished job ends here, and a failed start slows or fails its rollout.
+ *   6. Only then do the limits and the restart policy apply. */
 void
 restart_on_current_gone(struct slot *s, const struct death *d)
 {
