@@ -19,6 +19,7 @@
 #include "lib/cmdline/trail.h"
 #include "lib/cmdline/unwrap.h"
 #include "lib/cmdline/wrappers.h"
+#include "lib/proto/jsonparse.h"
 
 enum path_kind
 import_kind(const struct import *im, const char *path)
@@ -363,7 +364,7 @@ load_json(struct import *im, const struct trail *t, const char *name)
 	json_t *root = NULL;
 
 	if (path && read_file(im, path, SIZE_MAX, &text) == 0)
-		root = json_loadb(str_text(&text), text.len, 0, NULL);
+		root = jsonparse(str_text(&text), text.len, 0, NULL);
 	im->draft.failed |= !path || str_failed(&text);
 	str_free(&text);
 	mem_free(path);
