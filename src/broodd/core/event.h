@@ -375,7 +375,8 @@ struct event {
 			bool is_connected; /* it has a TCP connection */
 			bool is_listening; /* on a TCP port that it has opened without the master */
 			bool may_listen; /* the sample cannot rule that out */
-			bool has_left_socket; /* it has dropped that of `listen` for a port of its own */
+			bool
+			    has_left_socket; /* it has dropped that of `listen` for a port of its own */
 			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
 			uint64_t reaped; /* changes whenever such a server has reaped a child */
 		} sampled;
