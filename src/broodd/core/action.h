@@ -202,6 +202,7 @@ struct action {
 		struct {
 			request_id request;
 			enum reply_code code;
+			bool is_late; /* its operation ended in an earlier step */
 		} reply;
 		struct {
 			int code;

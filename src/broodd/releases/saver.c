@@ -414,7 +414,7 @@ saver_deliver(struct loop *l, const struct action *reply)
 	if (savejob_is_running(&s->job) && (is_start || l->core->shutdown == SHUTDOWN_NONE) &&
 	    ARRAY_RESIZE(s->replies, s->replies_len + 1) == 0)
 		s->replies[s->replies_len++] = copy;
-	else if (has_saved)
+	else if (has_saved || reply->reply.is_late)
 		deliver(s, &copy);
 	else
 		replies_deliver(l, reply);

@@ -102,6 +102,7 @@ struct request {
 	request_id id;
 	unsigned pending;
 	bool failed;
+	bool is_late; /* it has waited in app->switching */
 	char app[49]; /* whose failure it was, "" = none */
 	char text[ACTION_TEXT_MAX];
 	struct request *next; /* in core->unanswered */

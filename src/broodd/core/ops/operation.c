@@ -573,6 +573,7 @@ operation_end(struct app *a, struct op *op)
 	/* Only the reply waits, so that the next operation can begin. Without memory it goes out now. */
 	if (op->kind == OP_RELOAD && !failed && has_accepting_old_worker(a))
 		for (size_t i = 0; i < op->requests_len; i++)
-			(void)request_add(&a->switching, &a->switching_len, op->requests[i]);
+			op->requests[i]->is_late |=
+			    request_add(&a->switching, &a->switching_len, op->requests[i]) == 0;
 	opqueue_end_head(a, failed, text);
 }

@@ -42,6 +42,7 @@ answer(struct core *c, struct request *r)
 
 	act->reply.request = r->id;
 	act->reply.code = r->failed ? REPLY_FAILED : REPLY_DONE;
+	act->reply.is_late = r->is_late;
 	memcpy(act->app, r->app, sizeof(act->app));
 	text_set(act->text, r->text);
 	mem_free(r);
