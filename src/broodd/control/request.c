@@ -167,11 +167,12 @@ find_caller(const struct client *c)
 {
 	struct cred_peer peer;
 	pid_t pid = cred_peer(c->fd, &peer) == 0 ? peer.pid : 0;
-	const struct proc *p = NULL;
 
-	for (int i = 0; i < ANCESTORS_MAX && pid > 1 && !p; i++, pid = proc_parent(pid))
-		p = procs_find_pid(c->control->loop, pid);
-	return p ? p->worker : 0;
+	for (int i = 0; i < ANCESTORS_MAX && pid > 1; i++, pid = proc_parent(pid))
+		for (const struct worker *w = c->control->loop->core->workers; w; w = w->by_id.next)
+			if (w->pid == pid)
+				return w->id;
+	return 0;
 }
 
 /* Creates a waiter for n operations, with their request ids. Returns NULL if memory is short. */
