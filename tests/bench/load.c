@@ -42,7 +42,6 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <linux/filter.h>
 #include <math.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -970,11 +969,10 @@ take_timetable(int o, const char *value)
 static bool
 start_vanishing_client(void)
 {
-	struct sock_filter drop = {.code = BPF_RET | BPF_K};
-	const struct sock_fprog filter = {.len = 1, .filter = &drop};
+	const int min_ttl = 255;
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
-	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) == 0 &&
+	return setsockopt(fd, IPPROTO_IP, IP_MINTTL, &min_ttl, sizeof min_ttl) == 0 &&
 	       connect(fd, (const struct sockaddr *)&opt.to, sizeof opt.to) < 0 &&
 	       errno == EINPROGRESS;
 }

@@ -5,7 +5,6 @@
  */
 #include "sys_support.h"
 
-#include <linux/filter.h>
 #include <linux/netlink.h>
 #include <netinet/tcp.h>
 #include <signal.h>
@@ -125,15 +124,14 @@ END_TEST
 
 START_TEST(a_retried_handshake_can_be_skipped)
 {
-	struct sock_filter drop = {.code = BPF_RET | BPF_K};
-	const struct sock_fprog deaf = {.len = 1, .filter = &drop};
+	const int deaf = 255; /* a higher TTL than the SYN-ACK has */
 	struct handshakes all = {0}, prompt = {.skips_retried = true};
 	struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	int fd, client, vanished = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 	uint16_t port = open_deferring("127.0.0.1", 0, &fd);
 
 	to.sin_port = htons(port);
-	ck_assert_int_eq(setsockopt(vanished, SOL_SOCKET, SO_ATTACH_FILTER, &deaf, sizeof(deaf)), 0);
+	ck_assert_int_eq(setsockopt(vanished, IPPROTO_IP, IP_MINTTL, &deaf, sizeof(deaf)), 0);
 	ck_assert_int_eq(connect(vanished, (struct sockaddr *)&to, sizeof(to)), -1);
 	client = connect_to(NULL, "127.0.0.1", port);
 	wait_until(note(fd, &all) == 0 && all.len == 2);

@@ -3,7 +3,6 @@
  * on real sockets, with the test as the worker.
  */
 #include <check.h>
-#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -162,13 +161,12 @@ END_TEST
 static int
 vanish(void)
 {
-	struct sock_filter drop = {.code = BPF_RET | BPF_K};
-	const struct sock_fprog deaf = {.len = 1, .filter = &drop};
+	const int deaf = 255; /* a higher TTL than the SYN-ACK has */
 	struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(f.ls->port)};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
 
 	to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-	ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &deaf, sizeof(deaf)), 0);
+	ck_assert_int_eq(setsockopt(fd, IPPROTO_IP, IP_MINTTL, &deaf, sizeof(deaf)), 0);
 	ck_assert_int_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), -1);
 	return fd;
 }
