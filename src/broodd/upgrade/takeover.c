@@ -241,7 +241,8 @@ thaw_workers(struct loop *l)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
-		if (p && (worker_is_steered(w) || worker_shares_socket(w)) && proc_is_stopped(p->pid))
+		if (p && (worker_is_steered(w) || worker_shares_socket(w)) &&
+		    proc_is_stopped(p->pid))
 			foreign_signal(p, SIGCONT, true);
 	}
 }
