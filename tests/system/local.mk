@@ -58,6 +58,8 @@ long_system_tests = \
 	tests/system/100-listeners.bats \
 	tests/system/140-dispatch.bats \
 	tests/system/213-transparent.bats \
+	tests/system/179-comeback.bats \
+	tests/system/188-boot.bats \
 	tests/system/310-findings.bats \
 	tests/system/311-why-details.bats \
 	tests/system/268-migrations.bats \
@@ -94,8 +96,6 @@ long_plain_system_tests = \
 	tests/system/232-recipes-hosts.bats \
 	tests/system/110-ring.bats \
 	tests/system/249-installed-commands.bats \
-	tests/system/179-comeback.bats \
-	tests/system/188-boot.bats \
 	tests/system/205-stack-django.bats \
 	tests/system/206-stack-express.bats \
 	tests/system/136-reload-versus-kill.bats \
