@@ -119,14 +119,17 @@ END_TEST
 START_TEST(line_longer_than_the_buffer_passes)
 {
 	static char big[200001];
+	const char *text;
 
-	memset(big, 'x', sizeof(big) - 1);
+	for (size_t i = 0; i < sizeof(big) - 1; i++)
+		big[i] = (char)('a' + i % 23);
 	start_writer(RLIM_INFINITY);
 	say(big);
 	say("\nnext\n");
 	ck_assert_int_eq(end_writer(), 0);
-	ck_assert_uint_eq(strlen(read_file(log_path)), (1 << 17) - 1);
-	ck_assert_int_eq(strncmp(read_file(log_path), big, 100000), 0);
+	text = read_file(log_path);
+	ck_assert_int_eq(strncmp(text, big, strlen(big)), 0);
+	ck_assert_str_eq(text + strlen(big), "\nnext\n");
 }
 END_TEST
 

@@ -81,13 +81,14 @@ write_file(const char *path, const char *text, mode_t mode)
 static inline char *
 read_file(const char *path)
 {
-	static char text[1 << 17];
+	static char text[1 << 20];
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t len = 0, got;
 
 	ck_assert_int_ge(fd, 0);
 	while ((got = read(fd, text + len, sizeof(text) - 1 - (size_t)len)) > 0)
 		len += got;
+	ck_assert_msg((size_t)len < sizeof(text) - 1, "%s is too large for read_file()", path);
 	text[len] = '\0';
 	(void)close(fd);
 	return text;
