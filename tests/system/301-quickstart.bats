@@ -40,14 +40,34 @@ suite_skips() {
 	[ ! -e apt-calls ]
 }
 
-@test "without a GNU tool, install names the Alpine packages" {
-	for tool in realpath find grep; do
-		stub $tool 'exit 1'
-		run -1 tree/contrib/quickstart install "$T/prefix"
-		[[ $output == *"apk add bash coreutils findutils grep"* ]]
-		rm bin/$tool
+@test "a missing find is installed, and a user who cannot install it gets the command" {
+	local tool command
+
+	rm bin/apt-get
+	for tool in dirname grep ln mkdir nproc realpath sleep tail uname; do
+		ln -s "$(command -v $tool)" bin/
 	done
-	[ ! -e tree/build ]
+	stub rpm '[ "$3" != findutils ] || command -v find'
+	stub dnf "[ \"\$*\" = 'install -y findutils' ] && ln -s $(command -v find) $T/bin/"
+	for command in "install $T/prefix" run check; do
+		# shellcheck disable=SC2086 # several words
+		run -1 env PATH="$T/bin" tree/contrib/quickstart $command
+		[[ $output == *"==> autoreconf"* ]]
+		rm bin/find
+	done
+	stub id 'echo 1000'
+	run -1 env PATH="$T/bin" tree/contrib/quickstart install "$T/prefix"
+	[[ ${lines[-1]} == "  dnf install -y findutils" && $output != *apk* ]]
+}
+
+@test "a tool that is not GNU's is replaced, or else its package is named" {
+	for tool in realpath:coreutils find:findutils grep:grep; do
+		stub "${tool%:*}" 'exit 1'
+		run -1 tree/contrib/quickstart install "$T/prefix"
+		rm "bin/${tool%:*}"
+		[[ $(< apt-calls) == *" install "*" ${tool#*:}" ]]
+		[[ ${lines[-1]} == *"in PATH: ${tool#*:}" ]]
+	done
 }
 
 @test "a cloud image's user installs packages through sudo, which would ask for a password with -v" {
