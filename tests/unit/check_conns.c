@@ -9,6 +9,8 @@
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 
 #include "lib/linux/proc.h"
@@ -550,6 +552,45 @@ START_TEST(what_may_not_be_seen_is_an_errno)
 }
 END_TEST
 
+/* Returns false if a look fails while a child exits. The kernel takes a while to free that much memory. */
+static bool
+can_look_during_exits(void)
+{
+	bool is_allowed = true;
+
+	for (int i = 0; i < 20 && is_allowed; i++) {
+		pid_t child = fork();
+
+		if (child == 0)
+			_exit(mmap(NULL, 32 << 20, PROT_WRITE,
+			          MAP_SHARED | MAP_ANONYMOUS | MAP_POPULATE, -1, 0) == MAP_FAILED);
+		while (waitpid(child, NULL, WNOHANG) == 0)
+			is_allowed &= look_at(getpid()) >= 0 && !quiet.was_denied;
+	}
+	return is_allowed;
+}
+
+START_TEST(an_exiting_child_does_not_hide_the_worker_from_its_user)
+{
+	pid_t worker;
+	int status;
+
+	if (geteuid() == 0 && skip_without("users"))
+		return;
+	accept_one("127.0.0.1", "127.0.0.1");
+	worker = fork();
+	if (worker == 0) {
+		if (geteuid() == 0 &&
+		    (setresuid(NOBODY, NOBODY, NOBODY) < 0 || prctl(PR_SET_DUMPABLE, 1) < 0))
+			_exit(2);
+		_exit(can_look_during_exits() ? 0 : 1);
+	}
+	ck_assert_int_eq(waitpid(worker, &status, 0), worker);
+	ck_assert_int_eq(status, 0);
+	end_looks();
+}
+END_TEST
+
 /* Many connections, of which one is asked; also: what a look that is not finished holds is given
  * back. */
 START_TEST(many_connections_are_looked_at_in_slices)
@@ -842,6 +883,7 @@ main(void)
 	tcase_add_loop_test(t, only_what_came_in_by_the_ports_counts, 0, 2);
 	tcase_add_loop_test(t, descendants_count, 0, 4);
 	tcase_add_test(t, what_may_not_be_seen_is_an_errno);
+	tcase_add_test(t, an_exiting_child_does_not_hide_the_worker_from_its_user);
 	tcase_add_loop_test(t, many_connections_are_looked_at_in_slices, 0, 2);
 	tcase_add_test(t, an_idle_connection_is_closed_in_a_calm_moment);
 	tcase_add_test(t, without_pidfd_getfd_an_idle_connection_stays_open_and_delays_no_drain);

@@ -438,8 +438,15 @@ may_close_for(const struct quiet_look *k, pid_t pid)
 	return pid >= 0;
 }
 
-/* A descendant that has ended holds nothing, though its directory may be there still, for root
- * alone; the worker itself ought not to have ended. */
+/* The files in /proc/PID belong to root from the moment that an exiting process has released its memory,
+ * which is well before it becomes a zombie. The order of the tests follows those two states. */
+static bool
+is_exiting(pid_t pid)
+{
+	return proc_is_dying(pid) || proc_has_ended(pid);
+}
+
+/* A descendant that is exiting serves no client; the worker itself ought not to be exiting. */
 static int
 open_process(struct quiet_look *k)
 {
@@ -451,7 +458,7 @@ open_process(struct quiet_look *k)
 	error = procfs_open(&k->fds, pid, "fd");
 	if (error == 0)
 		return 0;
-	if (proc_has_ended(pid))
+	if (is_exiting(pid))
 		return k->pids_at == 0 ? -ESRCH : 0;
 	return error;
 }
@@ -466,7 +473,7 @@ look_at_fd(struct quiet_look *k, int fd)
 	/* Without CAP_SYS_PTRACE, root can list another user's descriptors but not read them. The worker's
 	 * other processes still count. Any other error means that the descriptor has been closed. */
 	if (procfs_fd_link(&k->fds, fd, link) == -EACCES && !k->quiet->was_denied)
-		k->quiet->was_denied = !proc_has_ended(k->pids[k->pids_at]);
+		k->quiet->was_denied = !is_exiting(k->pids[k->pids_at]);
 	inode = procfs_socket_inode(link);
 	if (inode == 0 || inode > UINT32_MAX)
 		return 0;
