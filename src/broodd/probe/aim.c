@@ -72,27 +72,35 @@ is_shared(const struct listener *ls)
 	return ls && ls->kind != LISTEN_UDP && ls->shape != LISTENER_STEERED;
 }
 
-/* A metrics port may open first, and be served by a thread or a parent that needs no app. */
+/* A metrics port may open first, and be served by a thread or a parent that needs no app. So this prefers a
+ * socket on which only the old worker was seen waiting. Otherwise it takes the oldest, in the table's order,
+ * since a socket that a later release has added may be a lock that nobody accepts from. */
 static const struct listener *
-choose_lease(const struct proc *proc, const struct worker *w)
+choose_lease(
+    struct loop *l, const struct proc *proc, const struct worker *w, const struct listener **owed)
 {
-	const struct worker *old = w->slot->current;
-	const struct listener *first = NULL;
+	const struct worker *old = w->slot->next == w ? w->slot->current : NULL;
+	const struct listener *oldest = NULL;
 
-	for (const struct lease *at = proc->leases; at; at = at->next) {
-		if (!is_shared(at->listener) || !ports_address(at))
+	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next) {
+		const struct lease *lease = ports_find(proc, ls);
+
+		if (!lease || !is_shared(ls) || !ports_address(lease))
 			continue;
-		if (first && w->slot->next == w && old && aim_awaits(old, at->listener) > 0 &&
-		    aim_awaits(w, at->listener) == 0)
-			return at->listener;
-		first = first ? first : at->listener;
+		if (!oldest) {
+			oldest = ls;
+		} else if ((ls == *owed || (old && aim_awaits(old, ls) > 0)) &&
+		           aim_awaits(w, ls) == 0) {
+			*owed = ls;
+			return ls;
+		}
 	}
-	return first;
+	return oldest;
 }
 
 size_t
-aim_list_shared(
-    struct loop *l, const struct worker *w, const struct listener *ret[CONF_LISTENERS_MAX])
+aim_list_shared(struct loop *l, const struct worker *w, const struct listener **owed,
+    const struct listener *ret[CONF_LISTENERS_MAX])
 {
 	const struct launch *la = w->generation->launch;
 	const struct proc *proc = procs_find(l, w->id);
@@ -101,7 +109,7 @@ aim_list_shared(
 	for (size_t i = 0; i < la->app->listen_len && i < la->listeners_len; i++)
 		if (is_shared(la->listeners[i]))
 			ret[len++] = la->listeners[i];
-	if (len == 0 && proc && (ret[0] = choose_lease(proc, w)))
+	if (len == 0 && proc && (ret[0] = choose_lease(l, proc, w, owed)))
 		len = 1;
 	if (len == 0 && is_shared(la->offer) && w->generation->offered && !w->shown.listens)
 		ret[len++] = la->offer;

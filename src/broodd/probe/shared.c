@@ -36,6 +36,7 @@ struct shared_test {
 	uint64_t began_us; /* checks become rarer with its age */
 	const struct listener *sockets[CONF_LISTENERS_MAX]; /* valid during one check */
 	size_t sockets_len;
+	const struct listener *owed; /* see aim_list_shared() */
 	struct quiet held; /* the search for connections that the worker holds */
 	uint16_t ports[CONF_LISTENERS_MAX];
 	int unix_fds[CONF_LISTENERS_MAX];
@@ -195,7 +196,7 @@ check_worker(struct shared_test *t, const struct worker *w)
 	uint64_t now_us = clock_now_us();
 	int waiting = 0, r = 0;
 
-	t->sockets_len = aim_list_shared(t->l, w, t->sockets);
+	t->sockets_len = aim_list_shared(t->l, w, &t->owed, t->sockets);
 	if (t->sockets_len == 0) {
 		finish(t, "it has no TCP or UNIX socket from brood");
 		return;
