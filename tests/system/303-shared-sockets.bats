@@ -16,6 +16,8 @@ if os.path.exists("metrics"):
     metrics = socket.create_server(("127.0.0.1", int(open("metrics").read())))
     threading.Thread(target=lambda: [metrics.accept()[0].close() for _ in iter(int, 1)]).start()
     time.sleep(0.3)
+if os.path.exists("locks"):
+    lock = socket.create_server(("127.0.0.1", int(open("locks").read())))
 if where.isdigit():
     listener = socket.create_server(("127.0.0.1", int(where)))
 else:
@@ -75,6 +77,10 @@ answer_is() {
 	for _ in {1..8}; do
 		[ "$(ask /)" = "$1" ] || return 1
 	done
+}
+
+has_two_servers() {
+	[ "$(pgrep -c -f "server.py thread $WHERE")" -ge 2 ]
 }
 
 hold_connection() {
@@ -138,6 +144,31 @@ takes_good_release() {
 	stop_master
 }
 
+@test "the metrics port does not count either once the old worker has become busy" {
+	echo "$PORT" > metrics
+	free_port
+	start_web serial "$PORT"
+	echo hangs > release
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready_timeout = 12s')
+	spawn ctl reload web
+	retry_until 60 test -e tested
+	hold_connection
+	retry_until 60 ended "$SPAWNED"
+	rm holding
+	logged 'not ready within 12s'
+	answer_is old
+	stop_master
+}
+
+@test "a good release may add a socket that opens first, and that it never accepts from" {
+	start_web thread "$PORT"
+	free_port
+	echo "$PORT" > locks
+	takes_good_release
+	takes_good_release
+	stop_master
+}
+
 @test "an old worker that is busy with a client counts as serving" {
 	start_web serial "$PORT"
 	hold_connection
@@ -179,6 +210,20 @@ takes_good_release() {
 	[ "$(ask /reload)" = old ]
 	retry_until 60 left_all
 	answer_is new
+	stop_master
+}
+
+@test "it can even if another command arrives meanwhile" {
+	start_web thread "$T/web.sock" '[app:job]' 'command = sleep 1000' 'workers = 1' 'listen = none'
+	rm release
+	mkfifo release # the new worker waits for it
+	echo "'$(command -v brood)' -i $NAME --run-dir '$RUN_DIR' reload web" > reload.sh
+	spawn ask /reload
+	retry_until 60 has_two_servers
+	ctl stop job
+	echo new > release
+	retry_until 60 ended "$SPAWNED"
+	wait "$SPAWNED"
 	stop_master
 }
 

@@ -88,7 +88,8 @@ core_free(struct core *c)
 void
 core_set_caller(struct core *c, worker_id worker)
 {
-	c->caller = worker;
+	if (worker != 0)
+		c->caller = worker;
 }
 
 void
