@@ -101,6 +101,34 @@ prints() {
 	[ "$(brood pid web)" = "$pid" ]
 }
 
+@test "so does one with an endless response, a WebSocket over TLS, or HTTP/2" {
+	need curl openssl
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost \
+		-keyout key.pem -out cert.pem
+	cat > server.js <<- END
+		const fs = require('fs'), tls = {key: fs.readFileSync('key.pem'), cert: fs.readFileSync('cert.pem')};
+		const way = fs.readFileSync('way', 'utf8').trim(), head = 'HTTP/1.1 101 OK\\r\\n\\r\\n';
+		const serve = (q, r) => r.on('error', () => {}).write(head, async () => { throw new Error(way); });
+		({
+			stream: () => require('https').createServer(tls, serve),
+			websocket: () => require('https').createServer(tls).on('upgrade', serve),
+			http2: () => require('http2').createSecureServer(tls, serve),
+		})[way]().listen($PORT, '127.0.0.1');
+	END
+	app "instances: 1"
+	for way in stream websocket http2; do
+		echo $way > way
+		deploy
+		pid=$(brood pid web)
+		upgrade=()
+		[ $way != websocket ] || upgrade=(-H 'Connection: Upgrade' -H 'Upgrade: websocket')
+		spawn curl -sk -m 60 "${upgrade[@]}" "https://127.0.0.1:$PORT/"
+		retry_until 30 prints "Unhandled rejection: Error: $way" brood logs web --nostream
+		[ "$(brood pid web)" = "$pid" ]
+		kill "$SPAWNED" || :
+	done
+}
+
 @test "a rejection is fatal until a client has been served, which a health check or a 500 is not" {
 	app "instances: 1"
 	deploy --set ready=http:/

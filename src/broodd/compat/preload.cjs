@@ -608,33 +608,47 @@ function loadAddon() {
  * In other protocols, and after an upgrade, no status tells how it went, so any use counts. */
 function watchForSuccess() {
 	const finish = diagnostics.channel('http.server.response.finish');
-	const others = new Set();
+	const sockets = new Map(); /* -> its latest response, or null */
+	const secured = new Set();
 	let hasServed = false;
+	const isGood = (response) => response.headersSent && response.statusCode < 400 &&
+	    response.req.headers['user-agent'] !== 'brood';
 	const isUsed = (socket) => (speaksHttp(socket.server) ? socket.bytesWritten : socket.bytesRead) > 0;
+	/* A stream may never finish. writeHead() alone sets headersSent, but writes nothing. */
+	const isServed = (socket) => isUsed(socket) && (!sockets.get(socket) || isGood(sockets.get(socket)));
 	const stop = () => {
 		serverSocket.unsubscribe(onSocket);
 		requestStart.unsubscribe(onRequest);
 		finish.unsubscribe(onFinish);
-		others.clear();
+		secured.forEach((server) => server.off('secureConnection', track));
+		sockets.clear();
 	};
 	const succeed = () => {
 		hasServed = true;
 		process.nextTick(stop); /* or Node.js 20 would skip the next subscriber */
 	};
-	const onSocket = ({socket}) => {
-		if (!socket.server || (socket.server.setSecureContext && speaksHttp(socket.server)))
-			return; /* its requests arrive on another socket */
-		others.add(socket);
-		socket.once('close', () => others.delete(socket) && isUsed(socket) && succeed());
+	const track = (socket) => {
+		sockets.set(socket, null);
+		socket.once('close', () => {
+			if (!hasServed && attempt(isServed, socket))
+				succeed();
+			sockets.delete(socket);
+		});
 	};
-	const onRequest = ({socket}) => others.delete(socket);
-	const onFinish = ({request, response}) =>
-		response.statusCode < 400 && request.headers['user-agent'] !== 'brood' && succeed();
+	/* With TLS, the requests arrive on another socket. */
+	const onSocket = ({socket, socket: {server}}) => {
+		if (server && !(server.setSecureContext && speaksHttp(server)))
+			track(socket);
+		else if (server && !secured.has(server))
+			secured.add(server.prependListener('secureConnection', track));
+	};
+	const onRequest = ({socket, response}) => sockets.has(socket) && sockets.set(socket, response);
+	const onFinish = ({response}) => attempt(isGood, response) && succeed();
 
 	serverSocket.subscribe(onSocket);
 	requestStart.subscribe(onRequest);
 	finish.subscribe(onFinish);
-	return () => hasServed || [...others].some(isUsed);
+	return () => hasServed || [...sockets.keys()].some((socket) => attempt(isServed, socket));
 }
 
 /* A rejection during startup stays fatal, so that a bad release fails and a late database is retried.
