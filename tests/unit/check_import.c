@@ -56,6 +56,15 @@ static const struct file files[] = {
     {"/srv/nest/package.json", PATH_TEXT,
         "{\"scripts\": {\"start\": \"nest start --watch\", \"js\": \"nodemon a.js\","
         "\"ts\": \"nodemon a.ts\"}, \"nodemonConfig\": {\"ignore\": [\"logs\"]}}"},
+    {"/srv/dev/package.json", PATH_TEXT,
+        "{\"main\": \"a.js\", \"scripts\": {\"config\": \"nodemon --config prod.json a.js\","
+        "\"late\": \"nodemon a.js --exec tsx\", \"main\": \"nodemon -r dotenv/config\","
+        "\"typed\": \"nodemon --transpile-only a.ts\", \"files\": \"ts-node-dev --files a.ts\","
+        "\"start\": \"nodemon start\","
+        "\"plain\": \"ts-node-dev --respawn a.ts\", \"global\": \"tsx watch a.ts\"}}"},
+    {"/srv/dev/a.js", PATH_TEXT, ""},
+    {"/srv/dev/a.ts", PATH_TEXT, ""},
+    {"/srv/dev/node_modules/ts-node/package.json", PATH_TEXT, "{}"},
     {"/srv/nest/nest-cli.json", PATH_TEXT, "{}"},
     {"/srv/nest/dist/main.js", PATH_TEXT, ""},
     {"/srv/nest/a.js", PATH_TEXT, ""},
@@ -689,6 +698,7 @@ static const struct {
     {"script: 'x.sh'", "command = bash x.sh"},
     {"script: 'x.tsx'", "command = bun x.tsx"},
     {"script: 'x.ts'", NODE "x.ts"}, /* Bun is not installed */
+    {"script: 'x.ts', env: {PATH: '/opt/bun/bin'}", "command = bun x.ts"},
     {"script: 'x.js', interpreter: 'node@18.1.0'", NODE "x.js\nnote interpreter"},
     {"script: 'x.js', interpreter: '/opt/node/bin/node', instances: 2",
         "command = /opt/node/bin/node --enable-source-maps x.js\nworkers = 2\n" CLUSTER},
@@ -1474,6 +1484,15 @@ static const struct {
     {"{script: 'npm', args: 'start', cwd: '/srv/exec'}", "command = npm start", ""},
     {"{script: 'npm', args: 'start', cwd: '/srv/nest'}", "command = npm start", ""},
     {"{script: 'npm', args: 'run ts', cwd: '/srv/nest'}", "command = npm run ts", ""},
+    {"{script: 'npm', args: 'run config', cwd: '/srv/dev'}", "command = npm run config", ""},
+    {"{script: 'npm', args: 'run late', cwd: '/srv/dev'}", "command = npm run late", ""},
+    {"{script: 'npm', args: 'run main', cwd: '/srv/dev'}", "command = npm run main", ""},
+    {"{script: 'npm', args: 'run typed', cwd: '/srv/dev'}", "command = npm run typed", ""},
+    {"{script: 'npm', args: 'run files', cwd: '/srv/dev'}", "command = npm run files", ""},
+    {"{script: 'npm', args: 'run global', cwd: '/srv/dev'}", "command = npm run global", ""},
+    {"{script: 'npm', args: 'start', cwd: '/srv/dev'}", "command = npm start", ""},
+    {"{script: 'npm', args: 'run plain', cwd: '/srv/dev'}",
+        "command = node --require ts-node/register a.ts", ""},
     {"{script: 'npm', args: 'run js', cwd: '/srv/nest'}", "command = node a.js", ""},
     {"{script: 'A=line node server.js', env: {A: 'file'}}", "A = line", "A = line"},
     {"{script: 'npm', args: 'run cross', instances: 2, env: {A: 2}}", "A = 1", "A = 1"},

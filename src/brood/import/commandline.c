@@ -372,20 +372,22 @@ load_json(struct import *im, const struct trail *t, const char *name)
 }
 
 /* Returns true if the program would not be the same without its watcher. nodemon's settings can choose the command
- * and its variables, Nest compiles the sources, and node cannot load a ts-node that is installed globally. */
+ * and its variables, Nest compiles the sources, and node cannot load a global ts-node or tsx. */
 static bool
 needs_watcher(struct import *im, const struct trail *t)
 {
 	static const char *const keys[] = {"env", "exec", "execMap", "script", "args", "nodeArgs"};
 	json_t *own = load_json(im, t, "nodemon.json"), *package = load_json(im, t, "package.json");
 	const json_t *settings = own ? own : json_object_get(package, "nodemonConfig");
-	bool needs = false;
+	bool needs = t->is_inexact;
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
 		needs |= json_object_get(settings, keys[i]) != NULL;
 	for (size_t i = 0; i < t->words.len; i++)
 		if (word_begins(t->words.items[i], "ts-node/register"))
 			needs |= !files_has(t->files, t->directory, "node_modules/ts-node/package.json");
+		else if (i > 0 && strcmp(t->words.items[i], "tsx") == 0)
+			needs |= !files_has(t->files, t->directory, "node_modules/tsx/package.json");
 		else if (strcmp(t->words.items[i], "dist/main.js") == 0)
 			needs |= files_has(t->files, t->directory, "nest-cli.json");
 	json_decref(own);

@@ -50,7 +50,7 @@ guess_interpreter(const struct pm2 *p, const char *script)
 		    import_in_path(p->im, "python3") != PATH_NONE)
 			return "python3";
 		if (strcmp(dot, ".ts") == 0 && import_in_path(p->im, "bun") == PATH_NONE &&
-		    import_in_path(p->im, "node") != PATH_NONE)
+		    import_in_path(p->im, "node") != PATH_NONE && !pm2_get_variable(p, "PATH"))
 			return "node";
 		return known[i].interpreter;
 	}

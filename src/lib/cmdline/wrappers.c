@@ -128,6 +128,7 @@ add_app(struct trail *t, struct words *next, const struct words *options, const 
 		return trail_lose(t, "it does not start a Node.js script");
 	words_add(next, "node");
 	if (is_typed) {
+		t->is_inexact |= options->len > 0; /* they are for ts-node */
 		words_add(next, "--require");
 		words_add(next, "ts-node/register");
 	}
@@ -164,6 +165,7 @@ step_nodemon(struct trail *t, const struct wrapper *l, struct words *next)
 	static const char *const flags[] = {"-V", "--verbose", "-q", "--quiet", "-I", "--no-stdin",
 	    "-C", "--on-change-only", "-L", "--legacy-watch", "--spawn", "--exitcrash",
 	    "--no-colors", "--no-update-notifier", "--dump", NULL};
+	static const char *const execs[] = {"-x", "--exec", NULL};
 	const struct words *w = &t->words;
 	struct words options = {0};
 	const char *exec = NULL;
@@ -177,14 +179,20 @@ step_nodemon(struct trail *t, const struct wrapper *l, struct words *next)
 			i++;
 			break;
 		}
-		if ((strcmp(w->items[i], "-x") == 0 || strcmp(w->items[i], "--exec") == 0) &&
-		    i + 1 < w->len)
+		if (word_is(w->items[i], execs) && i + 1 < w->len)
 			exec = w->items[++i];
 		else if (word_is(w->items[i], values))
 			i++;
 		else if (!word_is(w->items[i], flags))
 			nodewords_add_option(&options, w, &i);
 	}
+	/* nodemon also takes its options after the script. */
+	for (size_t k = 1; k < w->len; k++)
+		t->is_inexact |=
+		    word_begins(w->items[k], "--config") || (k > i && word_is(w->items[k], execs));
+	/* Without a script it runs the package's main file, as it does for "nodemon start". */
+	if (!exec)
+		t->is_inexact |= i == w->len ? options.len > 0 : strcmp(w->items[i], "start") == 0;
 	if (exec) {
 		s = trail_add_line(t, next, exec) ? STEP_ON : STEP_LOST;
 		words_add_from(next, &options, 0);
@@ -232,6 +240,8 @@ step_ts_node_dev(struct trail *t, const struct wrapper *l, struct words *next)
 	static const char *const values[] = {
 	    "--debounce", "--interval", "--watch", "--ignore-watch", "--ignore", NULL};
 	static const char *const project[] = {"-P", "--project", NULL};
+	static const char *const flags[] = {
+	    "--respawn", "--poll", "--clear", "--cls", "--no-notify", "--exit-child", "--rs", NULL};
 	const struct words *w = &t->words;
 	struct words options = {0};
 	const char *module = "ts-node/register";
@@ -247,6 +257,8 @@ step_ts_node_dev(struct trail *t, const struct wrapper *l, struct words *next)
 		else if (nodewords_takes_value(w->items[i]) ||
 		         word_begins(w->items[i], "--inspect"))
 			nodewords_add_option(&options, w, &i);
+		else
+			t->is_inexact |= !word_is(w->items[i], flags);
 	}
 	words_add(next, "node");
 	words_add(next, "--require");
