@@ -329,7 +329,7 @@ serves() {
 	pm2 start apps.json
 	has_variable web "PM2_HOME=$HOME/.pm2"
 	home=$HOME/.pm2
-	PM2_HOME=$home HOME=$T/other lists .name web
+	BROOD_APP=web PM2_HOME=$home HOME=$T/other lists .name web
 	PM2_HOME=far pm2 start idle.sh
 	has_variable idle "PM2_HOME=$PWD/far"
 	lists .name web
@@ -394,6 +394,31 @@ serves() {
 	LINE=shell NEW=shell pm2 restart web --update-env
 	has_variable web NEW=shell
 	has_variable web LINE=line
+}
+
+@test "--update-env keeps the file's PATH, and all of its variables if a worker asks" {
+	apps "name: 'web', env: {PATH: '/venv/bin:$PATH', COLOR: 'red'}"
+	pm2 start apps.json
+	BROOD_APP=hook COLOR=blue pm2 restart web --update-env
+	has_variable web COLOR=red
+	COLOR=blue pm2 restart web --update-env
+	has_variable web COLOR=blue
+	has_variable web 'PATH=/venv/bin:.*'
+}
+
+@test "--env needs no file if the app already has that environment" {
+	apps "name: 'web', env_production: {COLOR: 'red'}"
+	pm2 start apps.json --env production
+	pm2 restart all --env production
+	has_variable web COLOR=red
+	run -1 pm2 restart web --env staging
+}
+
+@test "a file that sets PM2_HOME does not add its app to that home" {
+	apps "name: 'web', env: {PM2_HOME: '$T/other'}"
+	pm2 start apps.json
+	lists .name web
+	PM2_HOME=$T/other lists .name ''
 }
 
 @test "restart --watch is a toggle" {

@@ -22,6 +22,7 @@ struct pm2_call {
 	 *	job			whether its app has a schedule, even if it is stopped
 	 *	binds			whether it is in fork mode, and brood cannot hold a port for it
 	 *	flags			the settings of an app that was started without a file
+	 *	env			the --env that its app was started with, if any
 	 *	shown			its entry in `pm2 jlist` */
 	json_t *workers;
 	bool is_incomplete; /* a PM2 app's master did not answer */

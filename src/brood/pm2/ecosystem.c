@@ -198,21 +198,26 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 }
 
 /* Appends the shell's NAME=VALUE entries that replace a variable of the app's file. As in PM2, an assignment in
- * the command still wins. brood 0.5.0 did not record the assignments, so its apps keep all these variables. */
+ * the command still wins. brood 0.5.0 did not record the assignments, so its apps keep all these variables.
+ * Every shell has a PATH, and a worker that calls pm2 has its own PORT, so neither is meant for the app. */
 static void
 add_overrides(const char *text, const struct words *shell, struct words *out)
 {
 	json_t *memo = roster_parse_memo(text), *assigned = json_object_get(memo, "assigned");
 	struct words given = {0};
 
-	if (assigned)
+	if (assigned && !getenv("BROOD_APP"))
 		conf_text_list_given(text, &given);
-	for (size_t k = 0; k < given.len; k++)
-		for (size_t i = 0; !json_object_get(assigned, given.items[k]) && i < shell->len;
-		     i++)
-			if (word_begins(shell->items[i], given.items[k]) &&
-			    shell->items[i][strlen(given.items[k])] == '=')
+	for (size_t k = 0; k < given.len; k++) {
+		const char *name = given.items[k];
+
+		if (json_object_get(assigned, name) || strcmp(name, "PATH") == 0)
+			continue;
+		for (size_t i = 0; i < shell->len; i++)
+			if (word_begins(shell->items[i], name) &&
+			    shell->items[i][strlen(name)] == '=')
 				words_add(out, shell->items[i]);
+	}
 	out->failed |= given.failed || shell->failed;
 	words_free(&given);
 	json_decref(memo);
@@ -294,12 +299,25 @@ replace_workers(struct pm2_call *c, const char *const *words)
 	return code;
 }
 
+/* Returns true if --env asks one of the word's apps for an environment that its file was not read with. */
+static bool
+changes_environment(const struct pm2_call *c, const char *word)
+{
+	json_t *found = pm2_match(c, word), *w;
+	bool changes = false;
+
+	for (size_t i = 0; (w = json_array_get(found, i)); i++)
+		changes |= strcmp(text_of(w, "env"), text_of(c->args.options, "env")) != 0;
+	json_decref(found);
+	return changes;
+}
+
 /* Only a file defines the variables that --env selects. */
 static int
 check_env_option(const struct pm2_call *c)
 {
 	for (const char *const *word = c->operands; *word && pm2_has_option(c, "env"); word++)
-		if (!pm2_is_file(*word))
+		if (!pm2_is_file(*word) && changes_environment(c, *word))
 			return cli_fail(&c->cli, CLI_USAGE,
 			    "--env needs the ecosystem file, as in `pm2 %s ecosystem.config.js --env %s`",
 			    *c->args.words.items, text_of(c->args.options, "env"));

@@ -34,7 +34,8 @@ load_if_owned(const char *text, const json_t *memo, bool is_background)
 	else if (app && app->compat == COMPAT_PM2 && is_background) /* started by brood 0.4.0 */
 		home = roster_hash_home(inherited);
 	/* If an app with its own HOME calls pm2, its PM2_HOME no longer looks like the default. */
-	if (home == wanted || (home >= 0 && inherited && roster_hash_home(inherited) == wanted))
+	if (home == wanted || (home >= 0 && inherited && getenv("BROOD_APP") &&
+	                          roster_hash_home(inherited) == wanted))
 		return conf;
 	conf_unref(conf);
 	return NULL;
@@ -131,12 +132,13 @@ add_instance(struct pm2_call *c, const struct instance *in, const json_t *source
 
 		for (int k = 0; a && k < workers; k++)
 			r |= json_array_append_new(c->workers,
-			    json_pack("{ss ss si si sb ss* sb sb sb sO* so}", "name", a->name,
+			    json_pack("{ss ss si si sb ss* sb sb sb sO* sO* so}", "name", a->name,
 			        "instance", in->name, "slot", k, "workers", workers, "background",
 			        is_background, "user", a->user, "scheduled",
 			        *text_of(app, "next_run") != '\0', "job", a->schedule.text != NULL,
 			        "binds", a->take == TAKE_FDS && a->handover == HANDOVER_AFTER,
-			        "flags", json_object_get(memo, "flags"), "shown",
+			        "flags", json_object_get(memo, "flags"), "env",
+			        json_object_get(memo, "env"), "shown",
 			        describe_slot(in, a, memo, app,
 			            json_array_get(json_object_get(app, "slots"), (size_t)k))));
 	}
