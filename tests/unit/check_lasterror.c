@@ -183,6 +183,8 @@ START_TEST(json_keeps_its_error)
 	expect_error(
 	    "{\"level\":\"error\",\"message\":\"late\",\"stack\":\"RangeError: late\\n    at f\"}",
 	    "", NULL, "RangeError: late");
+	expect_error("{\"level\":\"error\",\"message\":\"no payment\\nError: late\\n    at f\"}",
+	    "", NULL, "no payment: Error: late");
 	str_addf(&text, "{\"level\":50,\"msg\":\"%0292d\",\"error\":\"closed\"}", 1);
 	error = error_of(text.data, "", NULL);
 	ck_assert_ptr_nonnull(strstr(error.data, "01: closed"));
@@ -229,6 +231,8 @@ START_TEST(a_successful_request_is_no_clue)
 	    {"[WARN] GET /login 302 from the payment provider", 1},
 	    {"upstream GET /rates 200 OK but the body is empty", 1},
 	    {"GET /cart 3000 ms", 1},
+	    {"GET /cart 200 12ms WARN the cache is down", 1},
+	    {"\"GET / HTTP/1.1\" 200 5 \"-\" \"an ERROR bot\"", 0},
 	    {"cannot write /var/db 200 times", 1},
 	    {"W, [2026-12-31T07:12:59.1 #7]  WARN -- : [4f2a] slow [db]", 1},
 	};

@@ -24,7 +24,7 @@
 #define NODE_TRAILER "Node.js v" /* ends the report of an uncaught exception */
 
 /* Returns true for the access line of a request with a status below 400, as in `"GET / HTTP/1.1" 200`. A word
- * before the method makes it a message. So does a level there; a later one is the client's text. */
+ * before the method makes it a message. So does a level, except in the path or in quotes, which are the client's. */
 static bool
 logs_success(const char *line, size_t len)
 {
@@ -41,6 +41,8 @@ logs_success(const char *line, size_t len)
 	line = memmem(at, (size_t)(end - at), "HTTP/", strlen("HTTP/"));
 	line = line ? line : strchr(at, '/');
 	at = memchr(line, ' ', (size_t)(end - line));
+	if (at && level < 0)
+		level = linelevel_find(at, strcspn(at, "\"\n"));
 	return (level < 0 || level > LOG_LEVEL_WARN) && at && end - at > 3 && at[1] >= '1' &&
 	       at[1] <= '3' && isdigit((uint8_t)at[2]) && isdigit((uint8_t)at[3]) &&
 	       (at + 4 == end || at[4] == ' ' || at[4] == ')');
@@ -134,6 +136,21 @@ add_reason(struct str *message, const char *reason, size_t len)
 	str_addf(message, "%s%.*s", message->len > 0 ? ": " : "", (int)len, reason);
 }
 
+/* Appends the first line of text as a reason. If one of the two contains the other, only that one stays. */
+static void
+merge_first_line(struct str *message, const char *text)
+{
+	size_t len;
+
+	text += strspn(text, " \t\n");
+	len = strcspn(text, "\n");
+	if (memmem(str_text(message), message->len, text, len))
+		return;
+	if (memmem(text, len, str_text(message), message->len))
+		str_reset(message);
+	add_reason(message, text, len);
+}
+
 /* Appends the message and the error of a JSON log line, as pino, winston, slog, zap, structlog, Logstash and
  * python-json-logger name them. A stack trace is reduced to its exception. */
 static void
@@ -148,14 +165,10 @@ add_json_message(struct str *out, const char *line, size_t len)
 		const char *text = json_is_string(v) ? json_string_value(v) : text_of(v, "message");
 		const char *error = lasterror_find(text);
 
-		text = error ? error : text;
-		text += strspn(text, " \t\n");
-		len = strcspn(text, "\n");
-		if (memmem(str_text(out), out->len, text, len))
-			continue;
-		if (memmem(text, len, str_text(out), out->len))
-			str_reset(out);
-		add_reason(out, text, len);
+		if (!error || (out->len == 0 && !word_begins(text, "Traceback ")))
+			merge_first_line(out, text);
+		if (error)
+			merge_first_line(out, error);
 	}
 	json_decref(record);
 }
