@@ -127,10 +127,11 @@ START_TEST(a_writer_that_cannot_wait_still_writes)
 
 	writer.uses_on_room = false;
 	writer.is_canceled = _i == 0;
-	writer.n_rows = N_ROWS;
+	writer.client = fd;
+	writer.n_rows = 600; /* more than the longest time slice */
 	bed_say(&b, fd, "GET /rows" REST);
 	expect_answers(&b, fd, 0, "200 ");
-	ck_assert_int_eq(writer.n_written, N_ROWS);
+	ck_assert_int_eq(writer.n_written, writer.n_rows);
 	close_bed(&b, fd);
 }
 END_TEST
@@ -146,6 +147,21 @@ START_TEST(a_short_burst_is_not_refused)
 	expect_answers(&b, fd, 0, "200 ");
 	/* A starved process can use up even the long slice. */
 	ck_assert(writer.refused_s == 0 || writer.refused_s - writer.began_s >= 1);
+	close_bed(&b, fd);
+}
+END_TEST
+
+/* A program may share a buffer between its tasks. */
+START_TEST(a_task_does_not_yield_within_a_short_response)
+{
+	struct bed b;
+	int fd = open_bed(&b, true, HOUR_MS);
+
+	writer.n_rows = N_ROWS;
+	writer.stops_after_turn = true;
+	bed_say(&b, fd, "GET /rows" REST);
+	expect_answers(&b, fd, 0, "200 ");
+	ck_assert(writer.n_written == N_ROWS || bed_seconds() - writer.began_s >= 1);
 	close_bed(&b, fd);
 }
 END_TEST
@@ -258,6 +274,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, the_loop_turns_while_a_client_keeps_up, 0, 2);
 	tcase_add_loop_test(tc, a_writer_that_cannot_wait_still_writes, 0, 2);
 	tcase_add_test(tc, a_short_burst_is_not_refused);
+	tcase_add_test(tc, a_task_does_not_yield_within_a_short_response);
 	tcase_add_test(tc, a_response_may_be_ended_while_its_writer_yields);
 	tcase_add_loop_test(tc, a_finite_response_to_head_does_not_fail, 0, 3);
 	tcase_add_loop_test(tc, an_endless_response_to_head_ends, 0, N_CLIENTS + 2);

@@ -37,6 +37,7 @@ struct brood_request {
 	struct handler *handler; /* NULL: not in a task, or the task has ended */
 	bool is_handed; /* to the handler */
 	bool is_canceled; /* the client has left; on a scheduler the task may not have started yet */
+	bool has_yielded; /* its writer has used up a time slice */
 	bool is_probed; /* the leading zero of the next chunk size has been sent */
 	bool has_begun; /* the answer */
 	bool is_error; /* its status is 5xx */

@@ -21,7 +21,8 @@
 /* Status line, Date, Content-Length or Transfer-Encoding, Connection, the names of headers. */
 #define HEAD_MAX 512
 /* A writer yields once it exceeds both limits. For on_room that means -EAGAIN, which a program
- * may take for a slow client, so its slice is longer, especially if a socket could hold the burst. */
+ * may take for a slow client, so its slice is longer. Programs may also rely on a burst that fits into
+ * a socket not to wait. That gets the longest slice, except in a task that has already yielded. */
 #define SLICE_PIECES     16
 #define TASK_SLICE_MS    2
 #define ON_ROOM_SLICE_MS 50
@@ -371,7 +372,7 @@ share_loop(struct brood_request *r, size_t len)
 {
 	struct brood_loop *loop = r->http->loop;
 	struct burst *b = &r->http->burst;
-	uint64_t held_ms, on_room_ms;
+	uint64_t held_ms, slice_ms = r->room.fn != NULL ? ON_ROOM_SLICE_MS : TASK_SLICE_MS;
 	int result;
 
 	if (b->request != r || b->turn != loop->stats.turns)
@@ -380,9 +381,11 @@ share_loop(struct brood_request *r, size_t len)
 	if (++b->n_pieces <= SLICE_PIECES)
 		return 0;
 	held_ms = (uv_hrtime() - b->began_ns) / 1000000;
-	on_room_ms = b->n_bytes > SMALL_BYTES ? ON_ROOM_SLICE_MS : SMALL_SLICE_MS;
-	if (held_ms < (r->room.fn != NULL ? on_room_ms : TASK_SLICE_MS))
+	if (b->n_bytes <= SMALL_BYTES && (r->room.fn != NULL || !r->has_yielded))
+		slice_ms = SMALL_SLICE_MS;
+	if (held_ms < slice_ms)
 		return 0;
+	r->has_yielded = true;
 	if (r->next_turn == 0)
 		r->next_turn = brood_set_immediate(loop, on_next_turn, r);
 	result = r->next_turn != 0 ? waiter_wait(&r->room, loop) : 0;
