@@ -6,7 +6,7 @@
  *
  * Some queues hold connections that must not wake the loop again and again: the queue of a stalled
  * worker, which may stay full for hours; the queue of a worker that starts or leaves; any queue
- * that the last sample found occupied. Their sockets stay in the set with event mask 0, and each look
+ * that the last sample found occupied. Their sockets stay in the set with event mask 0, and each sample
  * reads their queues itself.
  *
  * The kernel does not count accepts. A queue has moved if it is shorter than before, or if it has gained a

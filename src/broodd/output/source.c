@@ -71,7 +71,7 @@ stream_sink(const struct stream *st)
 	return st->source->app->sinks[st->is_stderr];
 }
 
-/* Returns the sink of that copy, unless the stream goes there anyway. Such a sink takes records. */
+/* Returns the sink of that copy, unless the stream goes there anyway. A copy is written as log records. */
 static struct sink *
 stream_copy_sink(const struct stream *st, enum copy which)
 {
