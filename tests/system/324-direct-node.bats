@@ -101,7 +101,7 @@ prints() {
 	[ "$(brood pid web)" = "$pid" ]
 }
 
-@test "so does one with an endless response, a WebSocket over TLS, or HTTP/2" {
+@test "so does one with server-sent events, a WebSocket over TLS, or HTTP/2" {
 	need curl openssl
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost \
 		-keyout key.pem -out cert.pem
@@ -110,7 +110,8 @@ prints() {
 		const way = fs.readFileSync('way', 'utf8').trim(), head = 'HTTP/1.1 101 OK\\r\\n\\r\\n';
 		const serve = (q, r) => r.on('error', () => {}).write(head, async () => { throw new Error(way); });
 		({
-			stream: () => require('https').createServer(tls, serve),
+			stream: () => require('https').createServer(tls, (q, r) =>
+				serve(q, r.writeHead(200, {'Content-Type': 'text/event-stream'}))),
 			websocket: () => require('https').createServer(tls).on('upgrade', serve),
 			http2: () => require('http2').createSecureServer(tls, serve),
 		})[way]().listen($PORT, '127.0.0.1');
@@ -126,6 +127,36 @@ prints() {
 		retry_until 30 prints "Unhandled rejection: Error: $way" brood logs web --nostream
 		[ "$(brood pid web)" = "$pid" ]
 		kill "$SPAWNED" || :
+	done
+}
+
+@test "a rejection in the first request is fatal unless the response follows" {
+	need curl
+	cat > server.js <<- END
+		const way = require('fs').readFileSync('way', 'utf8').trim();
+		require(way === 'http2' ? way : 'http').createServer(async (q, r) => {
+			if (way === 'responds')
+				setImmediate(() => r.end());
+			else if (way === 'writes')
+				r.write('<html>');
+			throw new Error(way);
+		}).listen($PORT, '127.0.0.1');
+	END
+	app "instances: 1"
+	for way in responds writes http2; do
+		echo $way > way
+		deploy
+		pid=$(brood pid web)
+		protocol=--http1.1
+		[ $way != http2 ] || protocol=--http2-prior-knowledge
+		run curl -s -m 30 $protocol "http://127.0.0.1:$PORT/"
+		if [ $way = responds ]; then
+			retry_until 30 prints 'Unhandled rejection: Error: responds' brood logs web --nostream
+			[ "$(brood pid web)" = "$pid" ]
+		else
+			retry_until 30 ended "$pid"
+		fi
+		brood delete web
 	done
 }
 

@@ -47,6 +47,7 @@ const HURRY_MS = 1250;		/* for idle and upgraded connections */
 const HURRY_STREAM_MS = 7250;	/* for event streams, some of which end by themselves */
 const SIGNAL_MS = 3000;		/* the master sends its signal within this time */
 const STARTUP_S = 60;		/* a rejection may be fatal for this long */
+const RESPONSE_MS = 250; /* well within the second that a new worker has to stay up */
 
 /* Calls f and ignores exceptions, because an error in this file must not harm the app. */
 function attempt(f, ...args) {
@@ -603,71 +604,89 @@ function loadAddon() {
 
 /* -- Programs that were written for another process manager. */
 
-/* Returns a function that tells whether this process has served a client. An HTTP request alone proves
- * nothing, since a bad release may throw on each, and the master's health checks identify themselves.
- * In other protocols, and after an upgrade, no status tells how it went, so any use counts. */
+/* Returns two functions: whether this process has served a client, and whether it has had an HTTP request.
+ * A request alone proves nothing, since a bad release may throw on each, and the master's health checks
+ * identify themselves. In other protocols, and after an upgrade, no status tells how it went, so any use counts. */
 function watchForSuccess() {
 	const finish = diagnostics.channel('http.server.response.finish');
-	const sockets = new Map(); /* -> its latest response, or null */
-	const secured = new Set();
-	let hasServed = false;
-	const isGood = (response) => response.headersSent && response.statusCode < 400 &&
-	    response.req.headers['user-agent'] !== 'brood';
-	const isUsed = (socket) => (speaksHttp(socket.server) ? socket.bytesWritten : socket.bytesRead) > 0;
-	/* A stream may never finish. writeHead() alone sets headersSent, but writes nothing. */
-	const isServed = (socket) => isUsed(socket) && (!sockets.get(socket) || isGood(sockets.get(socket)));
+	const tests = new Map(); /* a socket or an HTTP/2 stream -> whether it has been served */
+	const servers = new Set();
+	let hasServed = false, wasAsked = false;
+	const isClient = (request) => request.headers['user-agent'] !== 'brood';
 	const stop = () => {
 		serverSocket.unsubscribe(onSocket);
 		requestStart.unsubscribe(onRequest);
 		finish.unsubscribe(onFinish);
-		secured.forEach((server) => server.off('secureConnection', track));
-		sockets.clear();
+		servers.forEach((server) => server.off('secureConnection', onConnection).off('stream', onStream));
+		tests.clear();
 	};
 	const succeed = () => {
 		hasServed = true;
 		process.nextTick(stop); /* or Node.js 20 would skip the next subscriber */
 	};
-	const track = (socket) => {
-		sockets.set(socket, null);
-		socket.once('close', () => {
-			if (!hasServed && attempt(isServed, socket))
-				succeed();
-			sockets.delete(socket);
-		});
+	const track = (client, test) => {
+		if (!tests.has(client))
+			client.once('close', () => {
+				if (!hasServed && attempt(tests.get(client)))
+					succeed();
+				tests.delete(client);
+			});
+		tests.set(client, test);
 	};
-	/* With TLS, the requests arrive on another socket. */
+	const onConnection = (socket) => socket.alpnProtocol !== 'h2' && track(socket, () => socket.bytesWritten > 0);
+	const onStream = (stream) => {
+		wasAsked = true;
+		track(stream, () => stream.headersSent && stream.sentHeaders[':status'] < 400);
+	};
 	const onSocket = ({socket, socket: {server}}) => {
-		if (server && !(server.setSecureContext && speaksHttp(server)))
-			track(socket);
-		else if (server && !secured.has(server))
-			secured.add(server.prependListener('secureConnection', track));
+		if (!server || servers.has(server))
+			return;
+		if (!speaksHttp(server))
+			track(socket, () => socket.bytesRead > 0);
+		else if (server.setSecureContext || server.updateSettings)
+			servers.add(server.prependListener('secureConnection', onConnection)
+			    .prependListener('stream', onStream));
+		else
+			onConnection(socket);
 	};
-	const onRequest = ({socket, response}) => sockets.has(socket) && sockets.set(socket, response);
-	const onFinish = ({response}) => attempt(isGood, response) && succeed();
+	/* Server-sent events never finish. */
+	const onRequest = ({socket, request, response}) => {
+		wasAsked = wasAsked || isClient(request);
+		track(socket, () => isClient(request) && /text\/event-stream/.test(response._header));
+	};
+	const onFinish = ({request, response}) => response.statusCode < 400 && isClient(request) && succeed();
 
 	serverSocket.subscribe(onSocket);
 	requestStart.subscribe(onRequest);
 	finish.subscribe(onFinish);
-	return () => hasServed || [...sockets.keys()].some((socket) => attempt(isServed, socket));
+	return {hasServed: () => hasServed || [...tests.values()].some((test) => attempt(test)), wasAsked: () => wasAsked};
 }
 
 /* A rejection during startup stays fatal, so that a bad release fails and a late database is retried.
- * A listener could not leave that case to Node.js, and libraries count the listeners. */
+ * A listener could not leave that case to Node.js, and libraries count the listeners.
+ *
+ * A handler may lose a background task and still respond, so it gets a moment before the rejection is repeated. */
 function logRejections() {
 	const options = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
 
 	if (/--unhandled[-_]rejections/.test(options))
 		return;
-	const hasServed = watchForSuccess();
+	const {hasServed, wasAsked} = watchForSuccess();
+	const repeated = new WeakSet();
 	const original = process.emit;
 
 	process.emit = function emit(name, ...args) {
 		const isHandled = original.call(this, name, ...args);
+		const [reason, promise] = args;
 
-		if (isHandled || name !== 'unhandledRejection' ||
-		    (process.uptime() < STARTUP_S && !hasServed()))
+		if (isHandled || name !== 'unhandledRejection')
 			return isHandled;
-		attempt(() => console.error('Unhandled rejection:', args[0]));
+		if (process.uptime() >= STARTUP_S || hasServed())
+			attempt(() => console.error('Unhandled rejection:', reason));
+		else if (wasAsked() && !repeated.has(promise))
+			setTimeout(() => repeated.add((async () => { throw reason; })()), RESPONSE_MS);
+		else
+			return false;
 		return true;
 	};
 }
