@@ -381,6 +381,11 @@ serves() {
 	touch index.ts
 	pm2 start index.ts
 	lists .pm2_env.exec_interpreter bun
+	pm2 delete all
+	mv "$T/links/bun" .
+	echo "{apps: [{script: 'index.ts', env_live: {PATH: '$PWD:$PATH'}}]}" > apps.json
+	pm2 start apps.json --env live
+	lists .pm2_env.exec_interpreter bun
 }
 
 @test "--update-env keeps a command's assignments in an app that brood 0.5.0 saved" {
@@ -412,6 +417,8 @@ serves() {
 	pm2 restart all --env production
 	has_variable web COLOR=red
 	run -1 pm2 restart web --env staging
+	pm2 start idle.sh --env production
+	pm2 restart idle --env production
 }
 
 @test "a file that sets PM2_HOME does not add its app to that home" {

@@ -60,7 +60,7 @@ static const struct file files[] = {
         "{\"main\": \"a.js\", \"scripts\": {\"config\": \"nodemon --config prod.json a.js\","
         "\"late\": \"nodemon a.js --exec tsx\", \"main\": \"nodemon -r dotenv/config\","
         "\"typed\": \"nodemon --transpile-only a.ts\", \"files\": \"ts-node-dev --files a.ts\","
-        "\"start\": \"nodemon start\","
+        "\"start\": \"nodemon start\", \"dashes\": \"nodemon a.js -- --port 80\","
         "\"plain\": \"ts-node-dev --respawn a.ts\", \"global\": \"tsx watch a.ts\"}}"},
     {"/srv/dev/a.js", PATH_TEXT, ""},
     {"/srv/dev/a.ts", PATH_TEXT, ""},
@@ -1491,6 +1491,7 @@ static const struct {
     {"{script: 'npm', args: 'run files', cwd: '/srv/dev'}", "command = npm run files", ""},
     {"{script: 'npm', args: 'run global', cwd: '/srv/dev'}", "command = npm run global", ""},
     {"{script: 'npm', args: 'start', cwd: '/srv/dev'}", "command = npm start", ""},
+    {"{script: 'npm', args: 'run dashes', cwd: '/srv/dev'}", "command = npm run dashes", ""},
     {"{script: 'npm', args: 'run plain', cwd: '/srv/dev'}",
         "command = node --require ts-node/register a.ts", ""},
     {"{script: 'npm', args: 'run js', cwd: '/srv/nest'}", "command = node a.js", ""},

@@ -159,6 +159,7 @@ fill_app(struct pm2 *p, const char *script)
 	    p->directory);
 	if (p->im->is_direct)
 		record_script(p, script);
+	pm2_choose_environment(p);
 	pm2_add_command(p, script);
 	pm2_read_mode(p);
 	pm2_add_workers(p);

@@ -100,6 +100,8 @@ void pm2_add_times(struct pm2 *p);
 
 /* pm2_env.c */
 void pm2_add_environment(struct pm2 *p);
+/* Sets chosen_env, which pm2_get_variable() needs. */
+void pm2_choose_environment(struct pm2 *p);
 /* Returns the value that the ecosystem file gives a variable in the end, or NULL. */
 const json_t *pm2_get_variable(const struct pm2 *p, const char *name);
 

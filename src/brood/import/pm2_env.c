@@ -269,18 +269,26 @@ import_pm2_home(const char *pm2_home, const char *home, const char *directory)
 }
 
 void
+pm2_choose_environment(struct pm2 *p)
+{
+	struct str name = {0};
+
+	if (!p->im->environment)
+		return;
+	str_addf(&name, "env_%s", p->im->environment);
+	p->chosen_env = json_object_get(p->app, str_text(&name));
+	p->im->draft.failed |= str_failed(&name);
+	str_free(&name);
+}
+
+void
 pm2_add_environment(struct pm2 *p)
 {
 	const char *member;
-	struct str chosen = {0};
 	long long port;
 	json_t *v;
 
 	add_inheritance(p);
-	if (p->im->environment) {
-		str_addf(&chosen, "env_%s", p->im->environment);
-		p->chosen_env = json_object_get(p->app, str_text(&chosen));
-	}
 	pm2_add_dotenv(p);
 	add_variables(p, "deploy", p->deploy_env);
 	if (p->is_dump)
@@ -301,7 +309,7 @@ pm2_add_environment(struct pm2 *p)
 	{
 		if (strncmp(member, "env_", 4) != 0 || pm2_find_key(member))
 			continue;
-		if (chosen.len && strcmp(member, chosen.data) == 0)
+		if (p->im->environment && strcmp(member + 4, p->im->environment) == 0)
 			add_variables(p, member, v);
 		else if (!p->im->is_direct)
 			NOTE(p, member, "to use them, import again with --env and its name",
@@ -314,6 +322,4 @@ pm2_add_environment(struct pm2 *p)
 	add_instance_var(p);
 	add_increment(p);
 	pm2_refer_in_command(p);
-	p->im->draft.failed |= str_failed(&chosen);
-	str_free(&chosen);
 }

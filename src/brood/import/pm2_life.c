@@ -271,7 +271,7 @@ log_to(struct pm2 *p, const char *name, const char *key, const char *path)
 	if (p->im->is_runtime)
 		KEY(p, NULL, "log_echo", "yes");
 	else if (p->im->is_foreground)
-		NOTE(p, name, NULL, "these lines go only to the file; add --set log_echo=yes to see them here");
+		NOTE(p, name, NULL, "these lines go only to the file, unless you use --set log_echo=yes");
 	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
 	                            : import_path(p->directory, path);
 	KEY(p, "PM2 creates the directory of a log file", "log_mkdir", "yes");

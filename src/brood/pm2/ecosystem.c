@@ -307,7 +307,8 @@ changes_environment(const struct pm2_call *c, const char *word)
 	bool changes = false;
 
 	for (size_t i = 0; (w = json_array_get(found, i)); i++)
-		changes |= strcmp(text_of(w, "env"), text_of(c->args.options, "env")) != 0;
+		changes |= !json_object_get(w, "flags") &&
+		           strcmp(text_of(w, "env"), text_of(c->args.options, "env")) != 0;
 	json_decref(found);
 	return changes;
 }

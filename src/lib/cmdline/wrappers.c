@@ -3,7 +3,9 @@
  */
 #include "lib/cmdline/wrappers.h"
 
+#include <limits.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/util/mem.h"
@@ -157,6 +159,21 @@ run_main(struct trail *t, const struct wrapper *l, struct words *next)
 	return name ? STEP_ON : STEP_LOST;
 }
 
+/* An absolute path is not checked. */
+static bool
+has_script(const struct trail *t, const char *name)
+{
+	static const char *const endings[] = {"", ".js", "/index.js"};
+	bool has = *name == '/' || strcmp(name, ".") == 0;
+	char path[PATH_MAX];
+
+	for (size_t i = 0; !has && i < sizeof(endings) / sizeof(*endings); i++) {
+		(void)snprintf(path, sizeof(path), "%s%s", name, endings[i]);
+		has = files_has(t->files, t->directory, path);
+	}
+	return has;
+}
+
 static enum step
 step_nodemon(struct trail *t, const struct wrapper *l, struct words *next)
 {
@@ -186,13 +203,18 @@ step_nodemon(struct trail *t, const struct wrapper *l, struct words *next)
 		else if (!word_is(w->items[i], flags))
 			nodewords_add_option(&options, w, &i);
 	}
-	/* nodemon also takes its options after the script. */
-	for (size_t k = 1; k < w->len; k++)
-		t->is_inexact |=
-		    word_begins(w->items[k], "--config") || (k > i && word_is(w->items[k], execs));
-	/* Without a script it runs the package's main file, as it does for "nodemon start". */
-	if (!exec)
-		t->is_inexact |= i == w->len ? options.len > 0 : strcmp(w->items[i], "start") == 0;
+	/* nodemon also takes its options after the script. If there is no such script, it runs the main file. */
+	for (size_t k = 1; k < w->len; k++) {
+		const char *word = w->items[k];
+		bool is_own = word_is(word, execs) || word_is(word, values) || word_is(word, flags) ||
+		              strcmp(word, "--") == 0;
+
+		t->is_inexact |= word_begins(word, "--config") || (k > i && is_own);
+	}
+	if (exec)
+		t->is_inexact |= i == w->len && !strchr(exec, ' ');
+	else
+		t->is_inexact |= i == w->len ? options.len > 0 : !has_script(t, w->items[i]);
 	if (exec) {
 		s = trail_add_line(t, next, exec) ? STEP_ON : STEP_LOST;
 		words_add_from(next, &options, 0);
