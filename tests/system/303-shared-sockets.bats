@@ -37,6 +37,9 @@ def serve(client):
             open("tested", "w").close()
         if b"/reload" in request:
             assert os.system("sh reload.sh") == 0
+        if b"/open/" in request:
+            side = socket.create_server(("127.0.0.1", int(request.split()[1][6:])))
+            threading.Thread(target=lambda: [side.accept()[0].close() for _ in iter(int, 1)]).start()
         if b"/hold" in request:
             open("holding", "w").close()
             while os.path.exists("holding"):
@@ -224,6 +227,19 @@ takes_good_release() {
 	echo new > release
 	retry_until 60 ended "$SPAWNED"
 	wait "$SPAWNED"
+	stop_master
+}
+
+@test "a skipped health check does not move to a port that opens later" {
+	unset BROOD_STEER_SWAP
+	start_web thread "$T/web.sock" 'probe = http:/' 'probe_interval = 100ms' \
+		'[app:clock]' 'command = sleep 1000' 'workers = 1' 'listen = none' \
+		"probe = exec:sh -c 'echo >> $T/ticks'" 'probe_interval = 100ms'
+	retry_until 60 logged 'health check skipped'
+	ask "/open/$PORT"
+	: > ticks
+	retry_until 60 awk 'END { exit NR < 10 }' ticks
+	run ! logged 'health check / failed'
 	stop_master
 }
 

@@ -833,6 +833,10 @@ dial(struct probe *p)
 		fail(p, "it is not listening on a TCP port");
 		return;
 	}
+	/* A port that a server on a UNIX socket opens later need not speak HTTP. */
+	if (p->kind == PROBE_HEALTH && !p->fn && aim.worker->serving.was_skipped &&
+	    worker_shares_socket(aim.worker))
+		aim.listener = NULL;
 	r = aim.listener ? dial_worker(p, &aim) : -EOPNOTSUPP;
 	if (r == -EOPNOTSUPP || r == -ERANGE) {
 		if (p->fn)
