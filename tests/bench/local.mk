@@ -18,7 +18,7 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/bench/logging tests/bench/node/logging.cjs \
-	tests/bench/waiting.py tests/bench/config.ru \
+	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
 	tests/soak/project.py tests/soak/tls.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
 
@@ -86,5 +86,6 @@ bench-peers: all $(check_PROGRAMS)
 	-top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/run fleet
 	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/logging
+	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/bad-releases
 
 .PHONY: soak bench bench-nodes bench-peers bench-runtime bench-stall

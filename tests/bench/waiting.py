@@ -7,6 +7,7 @@ workers from 4. README describes the method.
 import argparse
 import asyncio
 import contextlib
+import itertools
 import math
 import os
 import random
@@ -115,62 +116,65 @@ async def run_server(name: str) -> AsyncIterator[int]:
             master.terminate()
 
 
-async def measure(name: str, port: int, plans: list[list[Request]], delay_s: float = 0) -> str:
-    """Returns the server's row of the table."""
-    row = f"    {name:24}"
-    await asyncio.sleep(delay_s)
-    for requests in plans:
-        waits = sorted(answer.wait_ms for answer in await replay(port, requests, 0))
-        if len(waits) < len(requests):
-            raise ConnectionError(f"{name}: {len(waits)} of {len(requests)} requests succeeded")
-        row += f"{statistics.fmean(waits):9.1f} /{waits[len(waits) * 99 // 100]:5.0f}"
-    return row
+async def measure(name: str, port: int, requests: list[Request], delay_s: float = 0) -> list[float]:
+    """Returns the wait of each request, in ms."""
+    waits = [answer.wait_ms for answer in await replay(port, requests, delay_s)]
+    if len(waits) < len(requests):
+        raise ConnectionError(f"{name}: {len(waits)} of {len(requests)} requests succeeded")
+    return waits
 
 
-async def print_table(ports: dict[str, int], kind: str, seconds: float,
-                      options: argparse.Namespace) -> None:
-    plans = [plan_requests(kind, load, options.work_ms, seconds) for load in options.loads]
-    print(f"\n    {'requests that ' + kind:24}" + "".join(f"{n:10}% load" for n in options.loads))
-    if kind == "compute":
-        for name, port in ports.items():
-            print(await measure(name, port, plans), flush=True)
-    else:
-        # The servers are staggered, or all would need a CPU at the same moments.
-        rows = (measure(name, ports[name], plans, i / len(ports)) for i, name in enumerate(ports))
-        print(*await asyncio.gather(*rows), sep="\n", flush=True)
+async def run_round(ports: dict[str, int], requests: list[Request]) -> list[list[float]]:
+    """Returns the waits at each server."""
+    if requests[0].kind == "compute":
+        return [await measure(name, port, requests) for name, port in ports.items()]
+    # The servers are staggered, or all would need a CPU at the same moments.
+    return await asyncio.gather(*(measure(name, ports[name], requests, i / len(ports))
+                                  for i, name in enumerate(ports)))
+
+
+async def print_table(ports: dict[str, int], title: str, requests: list[Request], rounds: int) -> None:
+    print(f"\n    {title:34}{'mean':>8}{'lowest':>8}{'highest':>8}{'p99':>8}", flush=True)
+    results = [await run_round(ports, requests) for _ in range(rounds)]
+    for name, runs in zip(ports, zip(*results)):
+        means = [statistics.fmean(waits) for waits in runs]
+        pooled = sorted(itertools.chain(*runs))
+        print(f"    {name:34}{statistics.median(means):8.1f}{min(means):8.1f}{max(means):8.1f}"
+              f"{pooled[len(pooled) * 99 // 100]:8.0f}")
 
 
 async def compare(options: argparse.Namespace) -> None:
     async with contextlib.AsyncExitStack() as stack:
-        ports = {"server": options.port} if options.port else {}
-        for name, command in () if ports else COMMANDS.items():
+        ports: dict[str, int] = {}
+        for name, command in COMMANDS.items():
             if shutil.which(program := command.removeprefix(BROOD).split()[0]):
                 ports[name] = await stack.enter_async_context(run_server(name))
             else:
                 print(f"{name}: skipped, because {program} is not in PATH")
         await asyncio.sleep(SETTLE_S)
-        print(f"waiting time in ms, mean / p99; requests take {options.work_ms:g} ms on average")
+        print(f"waiting time in ms; requests take {options.work_ms:g} ms on average\n"
+              f"the median, lowest and highest mean of {options.rounds} rounds, and the p99 of all")
         for kind, seconds in ("sleep", options.sleep), ("compute", options.compute):
-            if seconds > 0:
-                await print_table(ports, kind, seconds, options)
+            for load in options.loads if seconds > 0 else ():
+                await print_table(ports, f"requests that {kind}, {load}% load",
+                                  plan_requests(kind, load, options.work_ms, seconds), options.rounds)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.ArgumentDefaultsHelpFormatter)
-    parser.add_argument("--loads", type=int, nargs="+", default=[30, 50, 70, 85], metavar="PERCENT",
+    parser.add_argument("--loads", type=int, nargs="+", default=[85], metavar="PERCENT",
                         help="shares of a server's capacity")
+    parser.add_argument("--rounds", type=int, default=5, help="per load")
     parser.add_argument("--work-ms", type=float, default=40, metavar="MS",
                         help="the mean length of a request")
-    parser.add_argument("--sleep", type=float, default=30, metavar="SECONDS",
-                        help="per load, for requests that sleep; 0 skips them")
+    parser.add_argument("--sleep", type=float, default=15, metavar="SECONDS",
+                        help="per round, for requests that sleep; 0 skips them")
     parser.add_argument("--compute", type=float, default=15, metavar="SECONDS",
-                        help="per load and server, for requests that compute; 0 skips them")
-    parser.add_argument("--port", type=int,
-                        help="measure only the server that already runs at this local port")
+                        help="per round and server, for requests that compute; 0 skips them")
     options = parser.parse_args()
-    if min(*options.loads, options.work_ms) <= 0:
-        parser.error("--loads and --work-ms must be positive")
+    if min(*options.loads, options.rounds, options.work_ms) <= 0:
+        parser.error("--loads, --rounds and --work-ms must be positive")
     try:
         asyncio.run(compare(options))
     except OSError as error:
