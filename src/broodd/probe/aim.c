@@ -116,6 +116,14 @@ aim_list_shared(struct loop *l, const struct worker *w, const struct listener **
 	return len;
 }
 
+bool
+aim_has_shared(struct loop *l, const struct worker *w)
+{
+	const struct listener *sockets[CONF_LISTENERS_MAX], *owed = NULL;
+
+	return aim_list_shared(l, w, &owed, sockets) > 0;
+}
+
 /* A port that cannot be shared has no lease, but is among the worker's addresses. */
 bool
 aim_has_closed_ports(struct loop *l, const struct worker *w)

@@ -31,6 +31,8 @@ const struct listener *aim_find_tcp(struct loop *l, const struct worker *w);
  * It is only compared, so it may outlive its listener. */
 size_t aim_list_shared(struct loop *l, const struct worker *w, const struct listener **owed,
     const struct listener *ret[CONF_LISTENERS_MAX]);
+/* Returns true if that list is not empty. */
+bool aim_has_shared(struct loop *l, const struct worker *w);
 /* Returns true if the worker had opened ports through the master, and has closed them all. */
 bool aim_has_closed_ports(struct loop *l, const struct worker *w);
 /* Returns what eventloop_awaits() says about the worker and its socket of ls. */

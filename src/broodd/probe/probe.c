@@ -835,7 +835,7 @@ dial(struct probe *p)
 	}
 	/* A port that a server on a UNIX socket opens later need not speak HTTP. */
 	if (p->kind == PROBE_HEALTH && !p->fn && aim.worker->serving.was_skipped &&
-	    worker_shares_socket(aim.worker))
+	    aim_has_shared(p->l, aim.worker))
 		aim.listener = NULL;
 	r = aim.listener ? dial_worker(p, &aim) : -EOPNOTSUPP;
 	if (r == -EOPNOTSUPP || r == -ERANGE) {
