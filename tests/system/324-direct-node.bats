@@ -165,6 +165,7 @@ prints() {
 	deploy --set ready=http:/
 	pid=$(brood pid web)
 	[ "$(curl -s -m 60 -o /dev/null -w '%{http_code}' "http://127.0.0.1:$PORT/cart")" = 500 ]
+	curl -sf -m 60 -X OPTIONS "http://127.0.0.1:$PORT/"
 	kill -HUP "$pid"
 	retry_until 30 ended "$pid"
 	retry_until 30 answers

@@ -47,7 +47,7 @@ const HURRY_MS = 1250;		/* for idle and upgraded connections */
 const HURRY_STREAM_MS = 7250;	/* for event streams, some of which end by themselves */
 const SIGNAL_MS = 3000;		/* the master sends its signal within this time */
 const STARTUP_S = 60;		/* a rejection may be fatal for this long */
-const RESPONSE_MS = 250; /* well within the second that a new worker has to stay up */
+const RESPONSE_MS = 250; /* CONF_REJECTION_MS, which a rollout allows for */
 
 /* Calls f and ignores exceptions, because an error in this file must not harm the app. */
 function attempt(f, ...args) {
@@ -605,14 +605,15 @@ function loadAddon() {
 /* -- Programs that were written for another process manager. */
 
 /* Returns two functions: whether this process has served a client, and whether it has had an HTTP request.
- * A request alone proves nothing, since a bad release may throw on each, and the master's health checks
- * identify themselves. In other protocols, and after an upgrade, no status tells how it went, so any use counts. */
+ * A request alone proves nothing, since a bad release may throw on each. Nor does a response to the master's
+ * health check or to a CORS preflight. In other protocols, and after an upgrade, no status tells how it went,
+ * so any use counts. */
 function watchForSuccess() {
 	const finish = diagnostics.channel('http.server.response.finish');
 	const tests = new Map(); /* a socket or an HTTP/2 stream -> whether it has been served */
 	const servers = new Set();
 	let hasServed = false, wasAsked = false;
-	const isClient = (request) => request.headers['user-agent'] !== 'brood';
+	const isClient = (request) => request.headers['user-agent'] !== 'brood' && request.method !== 'OPTIONS';
 	const stop = () => {
 		serverSocket.unsubscribe(onSocket);
 		requestStart.unsubscribe(onRequest);
@@ -634,7 +635,9 @@ function watchForSuccess() {
 		tests.set(client, test);
 	};
 	const onConnection = (socket) => socket.alpnProtocol !== 'h2' && track(socket, () => socket.bytesWritten > 0);
-	const onStream = (stream) => {
+	const onStream = (stream, headers) => {
+		if (headers[':method'] === 'OPTIONS')
+			return;
 		wasAsked = true;
 		track(stream, () => stream.headersSent && stream.sentHeaders[':status'] < 400);
 	};
