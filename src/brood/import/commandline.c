@@ -330,7 +330,7 @@ take_trail(struct import *im, const struct about *at, struct trail *t, struct wo
 	if (t->watches)
 		draft_note(&im->draft, at,
 		    "run `brood reload` after a change, or keep this line for development",
-		    "restarting on file changes is not imported");
+		    "the command's own file watching is not imported");
 	program = w->items[0];
 	if (!strchr(program, '/') && import_in_path(im, program) == PATH_NONE) {
 		struct about mine = *at;
