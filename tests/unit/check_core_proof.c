@@ -126,6 +126,19 @@ START_TEST(after_a_second_only_the_last_old_worker_stands_by)
 }
 END_TEST
 
+START_TEST(all_stand_by_for_a_delayed_rejection)
+{
+	conf.node_log_rejections = true;
+	conf.proof_ms = 1250;
+	start(2);
+	configure(1, 0);
+	comes_up(3);
+	comes_up(4);
+	later(1249 * MS);
+	ck_assert_int_eq(worker(1)->step, LEAVE_DELAY);
+}
+END_TEST
+
 START_TEST(a_shutdown_does_not_wait_for_the_proof)
 {
 	conf.proof_ms = 60000;
@@ -230,6 +243,7 @@ add_tests(TCase *tc)
 {
 	tcase_add_test(tc, a_reload_succeeds_once_its_first_worker_has_stayed_up);
 	tcase_add_test(tc, a_slow_rollout_waits_for_nothing);
+	tcase_add_test(tc, all_stand_by_for_a_delayed_rejection);
 	tcase_add_test(tc, all_old_workers_come_back_without_their_files);
 	tcase_add_test(tc, after_a_second_only_the_last_old_worker_stands_by);
 	tcase_add_test(tc, a_shutdown_does_not_wait_for_the_proof);

@@ -613,7 +613,7 @@ function watchForSuccess() {
 	const tests = new Map(); /* a socket or an HTTP/2 stream -> whether it has been served */
 	const servers = new Set();
 	let hasServed = false, wasAsked = false;
-	const isClient = (request) => request.headers['user-agent'] !== 'brood' && request.method !== 'OPTIONS';
+	const isClient = (request) => request.headers['user-agent'] !== 'brood';
 	const stop = () => {
 		serverSocket.unsubscribe(onSocket);
 		requestStart.unsubscribe(onRequest);
@@ -636,10 +636,9 @@ function watchForSuccess() {
 	};
 	const onConnection = (socket) => socket.alpnProtocol !== 'h2' && track(socket, () => socket.bytesWritten > 0);
 	const onStream = (stream, headers) => {
-		if (headers[':method'] === 'OPTIONS')
-			return;
 		wasAsked = true;
-		track(stream, () => stream.headersSent && stream.sentHeaders[':status'] < 400);
+		if (headers[':method'] !== 'OPTIONS')
+			track(stream, () => stream.headersSent && stream.sentHeaders[':status'] < 400);
 	};
 	const onSocket = ({socket, socket: {server}}) => {
 		if (!server || servers.has(server))
@@ -657,7 +656,8 @@ function watchForSuccess() {
 		wasAsked = wasAsked || isClient(request);
 		track(socket, () => isClient(request) && /text\/event-stream/.test(response._header));
 	};
-	const onFinish = ({request, response}) => response.statusCode < 400 && isClient(request) && succeed();
+	const onFinish = ({request, response}) =>
+		response.statusCode < 400 && isClient(request) && request.method !== 'OPTIONS' && succeed();
 
 	serverSocket.subscribe(onSocket);
 	requestStart.subscribe(onRequest);

@@ -36,6 +36,15 @@ proof_due_us(const struct app *a)
 	return a->rollout.ready_us == 0 ? 0 : a->rollout.ready_us + uptime_us(a);
 }
 
+/* By default, every old worker stands by for the whole proof. */
+static uint64_t
+standby_limit_us(const struct app *a)
+{
+	uint64_t delay_ms = a->rollout.to->conf->node_log_rejections ? CONF_REJECTION_MS : 0;
+
+	return (CORE_STANDBY_MS + delay_ms) * 1000;
+}
+
 static bool
 is_last_old(const struct worker *old)
 {
@@ -61,8 +70,8 @@ proof_standby_us(const struct worker *old, const struct worker *new)
 	    !worker_serves(old) || r->is_slowed)
 		return 0;
 	until_us = proof_due_us(a);
-	if (!is_last_old(old) && uptime_us(a) > CORE_STANDBY_MS * 1000ull)
-		until_us = r->ready_us + CORE_STANDBY_MS * 1000ull;
+	if (!is_last_old(old) && uptime_us(a) > standby_limit_us(a))
+		until_us = r->ready_us + standby_limit_us(a);
 	/* If every worker is a canary, no old worker would be left to fall back on. */
 	if (r->to->canary > 0 && is_last_old(old) && until_us < now_us + r->to->hold_us)
 		until_us = now_us + r->to->hold_us;
