@@ -2,7 +2,7 @@
 #
 #	PROGRAM-WAY	under brood. PROGRAM is node (node:http), asyncio or serial (servers.py). WAY is
 #			bare (brood start), listen (brood start -l) or file (brood start -c)
-#	cluster		the Node program under a hand-written primary of Node's cluster
+#	cluster		the Node program under a minimal primary that uses the cluster module
 #	pm2		the Node program in PM2's cluster mode; only if pm2 is in PATH
 #	gunicorn	a WSGI app with gunicorn's default workers
 #

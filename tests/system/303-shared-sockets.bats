@@ -216,7 +216,7 @@ takes_good_release() {
 	stop_master
 }
 
-@test "it can even if another command arrives meanwhile" {
+@test "another command does not make a reload wait for the worker that asked for it" {
 	start_web thread "$T/web.sock" '[app:job]' 'command = sleep 1000' 'workers = 1' 'listen = none'
 	rm release
 	mkfifo release # the new worker waits for it

@@ -552,7 +552,7 @@ START_TEST(what_may_not_be_seen_is_an_errno)
 }
 END_TEST
 
-/* Returns false if a look fails while a child exits. The kernel takes a while to free that much memory. */
+/* Returns false if quiet_look() fails while a child exits. Freeing a large mapping prolongs the exit. */
 static bool
 can_look_during_exits(void)
 {
