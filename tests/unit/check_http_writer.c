@@ -166,6 +166,52 @@ START_TEST(a_task_does_not_yield_within_a_short_response)
 }
 END_TEST
 
+static const struct stream {
+	size_t row_bytes;
+	double slice_s;
+} streams[] = {{1000, 1}, {4000, 0.05}};
+
+/* Writes 20 rows. Only a starved process uses up its time slice for them. */
+static void
+write_without_interruption(struct brood_request *r, void *bed)
+{
+	static const char row[4000];
+	const struct stream *s = &streams[strcmp(brood_request_target(r), "/long") == 0];
+
+	(void)bed;
+	ck_assert_msg(writer.request == NULL || bed_seconds() - writer.began_s >= s->slice_s,
+	    "the previous handler was interrupted within its time slice");
+	writer.request = r;
+	writer.began_s = bed_seconds();
+	(void)brood_respond_begin(r, 200, NULL, NULL, NULL);
+	for (int i = 0; i < 20; i++) {
+		(void)usleep(200);
+		ck_assert_int_eq(brood_respond_write(r, row, s->row_bytes), 0);
+	}
+	writer.request = NULL;
+	(void)brood_respond_end(r);
+	writer.n_written++;
+}
+
+START_TEST(each_of_many_streams_gets_a_whole_time_slice)
+{
+	struct bed b;
+	int fds[64];
+
+	memset(&writer, 0, sizeof writer);
+	bed_open(&b, &(struct brood_http_options){
+	                 .on_request = write_without_interruption, .in_tasks = true});
+	for (int i = 0; i < 64; i++)
+		fds[i] = bed_connect(&b);
+	for (int i = 0; i < 64; i++)
+		bed_say(&b, fds[i], _i == 0 ? "GET /short" REST : "GET /long" REST);
+	BED_UNTIL(&b, writer.n_written == 64);
+	for (int i = 0; i < 64; i++)
+		(void)close(fds[i]);
+	bed_close(&b);
+}
+END_TEST
+
 static void
 end_elsewhere(struct brood_loop *loop, void *arg)
 {
@@ -275,6 +321,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, a_writer_that_cannot_wait_still_writes, 0, 2);
 	tcase_add_test(tc, a_short_burst_is_not_refused);
 	tcase_add_test(tc, a_task_does_not_yield_within_a_short_response);
+	tcase_add_loop_test(tc, each_of_many_streams_gets_a_whole_time_slice, 0, 2);
 	tcase_add_test(tc, a_response_may_be_ended_while_its_writer_yields);
 	tcase_add_loop_test(tc, a_finite_response_to_head_does_not_fail, 0, 3);
 	tcase_add_loop_test(tc, an_endless_response_to_head_ends, 0, N_CLIENTS + 2);
