@@ -10,6 +10,7 @@
 #include "action_rules.h"
 #include "clients.h"
 #include "gate.h"
+#include "listeners.h"
 #include "machine.h"
 #include "programs.h"
 #include "responses.h"
@@ -294,6 +295,10 @@ on_probe(struct sim *s, const struct action *a)
 		shared_on_probe(s, (int)(p - s->procs), a->probe.kind);
 		return;
 	}
+	if (p->launch->script) {
+		listeners_on_probe(s, (int)(p - s->procs), a->probe.kind);
+		return;
+	}
 	in_us = (1 + rnd(s, 300)) * MS;
 	if (p->stalls_to > s->now + in_us)
 		in_us = p->stalls_to - s->now;
@@ -477,6 +482,7 @@ on_reply(struct sim *s, const struct action *a)
 	s->answered_count++;
 	s->answered_now = true;
 	shared_judge_reply(s, a);
+	listeners_judge_reply(s, a);
 }
 
 static void

@@ -8,6 +8,7 @@
 #include "broodd/core/life/ownport.h"
 #include "broodd/core/slots/relink.h"
 #include "broodd/core/sockets/pair.h"
+#include "listeners.h"
 #include "releases.h"
 #include "step.h"
 
@@ -29,7 +30,7 @@ on_sample(struct sim *s, const struct action *a)
 	struct proc *p = proc_of(s, a, "a process is sampled that is not there");
 	const struct worker *w = core_find_worker(s->core, a->worker);
 	struct event ev = event_of(EVENT_SAMPLED, a->worker);
-	uint64_t busy_us;
+	uint64_t busy_us, used_us;
 
 	if (!p || p->slowdown == 0)
 		return;
@@ -39,12 +40,14 @@ on_sample(struct sim *s, const struct action *a)
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
 	ev.sampled.is_connected = a->worker % 3 != 0;
 	ev.sampled.is_listening = w && ownport_is_possible(w) && a->worker % 4 != 0;
-	/* The cap counts only the CPU time that the process has had. */
-	if (ev.sampled.is_active &&
-	    ev.sampled.run_us + 10 * MS >= p->launch->conf.ready_timeout_ms * MS)
+	/* The cap counts only the CPU time that the process has had, unless its priority is low. */
+	used_us = p->launch->conf.nice > 0 ? busy_us : ev.sampled.run_us;
+	if (ev.sampled.is_active && used_us + 10 * MS >= p->launch->conf.ready_timeout_ms * MS)
 		p->launch->hit_cap = true;
 	if (p->launch->temper == TEMPER_NEVER_READY)
 		ev.sampled.eldest_child = (pid_t)(s->now / SEC);
+	if (p->launch->script)
+		listeners_fill_sample(s, p, &ev);
 	plan(s, 0, &ev, (int)(p - s->procs));
 }
 

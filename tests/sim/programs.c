@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "listeners.h"
 #include "sharedsocket.h"
 
 void
@@ -170,6 +171,10 @@ plan_life(struct sim *s, int i)
 
 	if (p->launch->is_shared) {
 		shared_plan_life(s, i);
+		return;
+	}
+	if (p->launch->script) {
+		listeners_plan_life(s, i);
 		return;
 	}
 	p->speaks = chance(s, 50);

@@ -9,6 +9,7 @@
 #include "clients.h"
 #include "comeback.h"
 #include "latefailure.h"
+#include "listeners.h"
 #include "liveness.h"
 #include "operator.h"
 #include "releases.h"
@@ -174,6 +175,16 @@ live_with_shared_socket(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_own_ports(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a server that opens its own ports begins");
+	live_with_listeners(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -187,6 +198,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_overwrite(seed, cov, log);
 	if (!what && seed % 20 == 6)
 		return live_with_shared_socket(seed, cov, log);
+	if (!what && seed % 5 == 3)
+		return live_with_own_ports(seed, cov, log);
 	if (what || seed % 10 != 1)
 		return what;
 	what = live_with_outages(seed, BOOT_NONE, served, cov, log);

@@ -68,6 +68,7 @@ struct launch {
 	bool notifies; /* it sends READY=1 when it listens */
 	bool binds_late; /* it listens after loading its app, and not before */
 	uint64_t loads_us;
+	const struct script *script; /* listeners.c, which also uses `notifies`; or NULL */
 	struct conf_app conf;
 };
 
@@ -360,6 +361,11 @@ struct sim {
 	struct {
 		const struct launch *serving, *offered; /* NULL: no reload is waiting */
 	} shared; /* sharedsocket.c */
+	struct {
+		unsigned setup;
+		bool has_defaults; /* so the outcome of each reload is known */
+		const struct launch *offered; /* NULL: no such reload is waiting */
+	} listeners; /* listeners.c */
 };
 
 /* Fails the simulation. Only the first failure is kept; `what` must be a static string, and is
