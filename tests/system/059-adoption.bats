@@ -77,6 +77,28 @@ policy_of() {
 	shut_down
 }
 
+@test "kill -9: so do the descendants of a paused worker, even in another process group" {
+	need setsid
+	printf '#!/bin/sh\nsetsid sleep 600 &\necho $! > %s/child\nexec brood-hello\n' "$T" > "$T/start"
+	chmod +x "$T/start"
+	web_conf
+	sed -i "s|^command.*|command = $T/start|; s/^workers.*/workers = 1/" "$CONF"
+	BROOD_STEER_SWAP=no start_master
+	retry_until 20 keeper_knows web
+	retry_until 20 test -s "$T/child"
+	worker=$(ctl pid web.0)
+	child=$(< "$T/child")
+	retry_until 20 grep -q '(sleep)' "/proc/$child/stat"
+	for pid in "$worker" "$child"; do
+		kill -STOP "$pid"
+		retry_until 20 grep -q ') T ' "/proc/$pid/stat"
+	done
+	replace_master
+	retry_until 20 is_asleep "$worker"
+	retry_until 20 is_asleep "$child"
+	shut_down
+}
+
 @test "kill -9: workers that die before and after the next master comes are replaced, with their reason" {
 	web "restart_delay = 10ms"
 	retry_until 20 keeper_knows web
