@@ -182,6 +182,60 @@ END
 	done
 }
 
+# The client finishes a request only once its worker has accepted another, or after two seconds.
+# So a worker is never idle as long as it accepts.
+start_busy_node() {
+	need node
+	cat > app.js << 'END'
+const fs = require("fs"), socketPath = `${__dirname}/app.sock`;
+fs.rmSync(socketPath, {force: true});
+require("http").createServer((request, response) => {
+	response.writeHead(200, `${process.pid}`).flushHeaders();
+	request.on("end", () => response.end("done")).resume();
+}).listen(socketPath);
+END
+	cat > client.py << 'END'
+import os, select, socket, time
+held, c = {}, None
+def finish(pid):
+    with held.pop(pid)[0] as old:
+        old.sendall(b".")
+        assert old.makefile("rb").read() == b"done"
+        open("started", "w").close()
+while not os.path.exists("finished"):
+    if not c:
+        c = socket.socket(socket.AF_UNIX)
+        c.connect("app.sock")
+        c.sendall(b"POST / HTTP/1.0\r\nContent-Length: 1\r\n\r\n")
+    if select.select([c], [], [], 0.1)[0]:
+        pid = c.recv(999).split()[2]
+        if pid in held:
+            finish(pid)
+        held[pid], c = (c, time.monotonic()), None
+    for pid in [pid for pid in held if time.monotonic() > held[pid][1] + 2]:
+        finish(pid)
+    time.sleep(0.01)
+END
+	printf '#!/bin/sh\nnode app.js\nexit\n' > start
+	chmod +x start
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set stop_timeout=60s -- ./start
+	retry_until 60 test -S app.sock
+	spawn python3 client.py
+	retry_until 60 test -e started
+}
+
+@test "a busy Node.js worker behind a wrapper stops accepting in a reload and in a restart" {
+	start_busy_node
+	for verb in reload restart; do
+		ctl "$verb" web
+		retry_until 60 left_all
+	done
+	touch finished
+	wait "$SPAWNED"
+	run ! grep 'still in flight' <(ctl events)
+	ctl shutdown
+}
+
 @test "private UNIX sockets of a job are left alone" {
 	cat > app.py << 'END'
 import os, socket, tempfile, time

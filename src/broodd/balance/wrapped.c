@@ -11,6 +11,7 @@
 
 #include "lib/linux/proc.h"
 #include "lib/cmdline/nodewords.h"
+#include "lib/util/loopwatch.h"
 
 /* Other runtimes catch SIGURG for their own purposes, as Go does, and never remove the handler. */
 static bool
@@ -51,4 +52,11 @@ wrapped_is_drained(struct wrapped *x)
 	                         proc_has_ended(x->pids[x->len - 1])))
 		x->len--;
 	return x->len == 0;
+}
+
+void
+wrapped_stop_accepting(pid_t pid, int number)
+{
+	if (runs_node(pid) && proc_has_handler(pid, LOOPWATCH_STOP_ACCEPTING))
+		(void)sigqueue(pid, LOOPWATCH_STOP_ACCEPTING, (union sigval){.sival_int = number});
 }
