@@ -63,6 +63,24 @@ failure_stops_deploy() {
 	failure_stops_deploy current/migrate
 }
 
+@test "after a rollback and a boot, the excuse covers leftover variables but not untried ones" {
+	project 'directory = current' 'release = sh migrate' 'dotenv = .env'
+	for n in 1 2; do
+		echo "PASSWORD=$n" > .env
+		release $n
+		brood deploy
+	done
+	brood rollback
+	ln -sfn releases/1 current
+	brood shutdown
+	brood start all
+	echo PASSWORD=typo > .env
+	failure_stops_deploy current/migrate
+	[[ $output == *"check the changed variables"* ]]
+	echo PASSWORD=2 > .env
+	brood deploy
+}
+
 goes_back_as_advised() {
 	for n in 1 2; do
 		release $n

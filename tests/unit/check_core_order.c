@@ -149,6 +149,44 @@ START_TEST(saved_migration_excuses_a_failure_only_in_another_place)
 }
 END_TEST
 
+/* The worker has variables 1, and another release has migrated the database. */
+static const struct {
+	uint64_t migrated, now;
+	bool has_crashed, is_excused;
+} variables[] = {
+    {.migrated = 2, .now = 3}, /* a mistyped password */
+    {.migrated = 2, .now = 3, .has_crashed = true, .is_excused = true}, /* a repair */
+    {.migrated = 2, .now = 2, .is_excused = true}, /* left over */
+    {.migrated = 2, .now = 1, .is_excused = true}, /* unchanged */
+    {.migrated = 0, .now = 3, .is_excused = true}, /* an older master did not record them */
+};
+
+START_TEST(untried_variables_end_the_excuse_while_a_worker_is_ready)
+{
+	const struct app_past past = {.is_served = true,
+	    .migrated = 2,
+	    .migrated_place = 20,
+	    .migrated_variables = variables[_i].migrated};
+	struct core_target t = {.conf = &db, .launch = cookies, .workers = 1, .past = &past};
+	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.targets = &t, .len = 1}};
+
+	t.release = (struct release_id){.number = 1, .code = 1, .place = 10, .variables = 1};
+	db.release = migrate;
+	take(&ev);
+	command_ends("db", false);
+	is_spawned("db");
+	gets_ready(1, READY_BY_CHANNEL);
+	t.past = NULL;
+	t.launch = &cookies[1];
+	t.release.number = t.release.variables = variables[_i].now;
+	take(&ev);
+	if (variables[_i].has_crashed)
+		exited(1, 1, 0);
+	command_ends("db", false);
+	ck_assert_int_eq(has_note(NOTE_STEP_EXCUSED), variables[_i].is_excused);
+}
+END_TEST
+
 START_TEST(app_fails_with_the_one_before_it)
 {
 	const struct slot *s;
@@ -526,6 +564,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, program_that_reports_readiness_is_up_even_if_it_runs_once);
 	tcase_add_loop_test(t, saved_migration_excuses_a_failure_only_in_another_place, 0,
 	    sizeof(last_migrations) / sizeof(*last_migrations));
+	tcase_add_loop_test(t, untried_variables_end_the_excuse_while_a_worker_is_ready, 0,
+	    sizeof(variables) / sizeof(*variables));
 	tcase_add_test(t, app_fails_with_the_one_before_it);
 	tcase_add_test(t, stopped_app_is_not_waited_for);
 	tcase_add_test(t, restart_after_an_app_that_has_failed_leaves_the_workers_alone);

@@ -81,6 +81,8 @@ save_app(const struct app *a)
 	    "{s:o, s:I}", "served", save_kept(a->served), "migrated", (json_int_t)a->migrated);
 
 	(void)json_object_set_new(o, "migrated_place", json_integer((json_int_t)a->migrated_place));
+	(void)json_object_set_new(
+	    o, "migrated_variables", json_integer((json_int_t)a->migrated_variables));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
 	if (offer.is_known)
 		fields_save(o, offer_fields, OFFER_FIELDS, &offer);
@@ -169,6 +171,8 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	ret->past.migrated = (uint64_t)json_integer_value(json_object_get(o, "migrated"));
 	ret->past.migrated_place =
 	    (uint64_t)json_integer_value(json_object_get(o, "migrated_place"));
+	ret->past.migrated_variables =
+	    (uint64_t)json_integer_value(json_object_get(o, "migrated_variables"));
 	rollback_renumber(&ret->served.release->id, &ret->past.migrated, &ret->past.rejected);
 	if (previous)
 		rollback_renumber(

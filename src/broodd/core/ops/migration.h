@@ -5,6 +5,7 @@
  * A migration gets one attempt, except at boot, when the database may be late.
  * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a failed
  * deploy, a failure of the serving code's own migration is excused: it is reported, and holds nothing back.
+ * That excuse does not cover untried variables, such as a mistyped password, while a worker is ready.
  */
 #ifndef BROOD_CORE_MIGRATION_H
 #define BROOD_CORE_MIGRATION_H
