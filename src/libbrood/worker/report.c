@@ -18,6 +18,8 @@
 #include "lib/proto/jsonparse.h"
 
 #define BEAT_MS        1000
+#define EARLY_BEAT_MS  100
+#define EARLY_BEATS    10
 #define METRICS_MS     100
 #define METRICS_A_TIME 50 /* the master reads 1000 lines a second of one worker */
 #define SERIES_MAX     256 /* so many it keeps of an app */
@@ -99,9 +101,14 @@ void
 report_news(struct brood_worker *w)
 {
 	uv_timer_t *beat = &w->report.beat;
+	/* A rollout may end a second after this worker got ready, and does not wait for a beat. */
+	bool is_early = w->loop->n_errors > 0 && w->report.early_beats < EARLY_BEATS;
 
-	if (w->channel.is_open && !uv_is_active((uv_handle_t *)beat))
-		(void)uv_timer_start(beat, on_beat, BEAT_MS, 0);
+	if (!w->channel.is_open || (uv_is_active((uv_handle_t *)beat) &&
+	                               (!is_early || uv_timer_get_due_in(beat) <= EARLY_BEAT_MS)))
+		return;
+	w->report.early_beats += is_early;
+	(void)uv_timer_start(beat, on_beat, is_early ? EARLY_BEAT_MS : BEAT_MS, 0);
 }
 
 /* --- metrics --------------------------------------------------------------------------------- */

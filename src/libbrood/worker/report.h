@@ -21,6 +21,7 @@ struct report {
 	uv_timer_t beat, metrics; /* not referenced */
 	struct series *series;
 	size_t n, next;
+	unsigned early_beats; /* the first few after a 5xx response come sooner */
 	struct brood_loop_stats told; /* by the last beat */
 };
 

@@ -175,6 +175,7 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_ROLLOUT_BACK] = "rollout_back",
     [NOTE_ROLLOUT_WAITING] = "rollout_waiting",
     [NOTE_ROLLOUT_HELD] = "rollout_held",
+    [NOTE_ERRORS_ROSE] = "errors_rose",
     [NOTE_RESTART_DELAYED] = "restart_delayed",
     [NOTE_SLOT_FAILED] = "slot_failed",
     [NOTE_OUTAGE] = "outage",
