@@ -104,7 +104,7 @@ refuses() {
 	done
 }
 
-@test "a canary that answers 5xx is rolled back" {
+@test "a canary that answers 5xx fails" {
 	web 2
 	spawn "$top_builddir/tests/bench/load" -p "$PORT" -r 100 -d 0 -t 60000 > /dev/null
 	retry_until 20 slot_is 0 '.worker.beat.requests >= 50' true

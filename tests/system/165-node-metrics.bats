@@ -178,15 +178,29 @@ traffic() {
 	retry_until 20 slot_is 0 '.worker.beat.requests >= 50' true
 }
 
-@test "a canary that answers 5xx is rolled back, and the message has both rates" {
+@test "a canary that answers 5xx is drained, and the message has both rates" {
 	WORKERS=2 web
 	traffic
+	old=$(worker 1)
 	echo 500 > "$T/status"
 	run -1 ctl reload --canary 1 --hold 1h web
-	[[ $output == *"the 5xx rate rose from 0.0% (0 of "*") to 100.0% ("* ]]
+	[[ $output == *"the 5xx rate rose from 0.0% (0 of "*") to 100.0% ("*"brood resume web"* ]]
+	slot_is 0 .drained true
+	[ "$(worker 1)" = "$old" ]
+	echo 200 > "$T/status"
+	ctl resume web
+	app_is .ready 2
 }
 
-@test "so is a probation, even if the master is killed in between" {
+@test "a reload to a release that answers 5xx succeeds with a warning" {
+	web "min_uptime = 2s"
+	traffic
+	echo 500 > "$T/status"
+	run -0 ctl reload web
+	[[ $output == *"warning: "*" were 5xx"*"brood rollback web"* ]]
+}
+
+@test "a probation that answers 5xx fails, even if the master is killed in between" {
 	web "probation = 1h" "orphans = keep"
 	traffic
 	# Without requests, the probation cannot end before the master is killed.

@@ -26,7 +26,7 @@ void rollout_on_verified(struct app *a, const char *fault);
  * removed. */
 void rollout_cancel(struct app *a, const char *reason);
 /* The reason with which a reload or restart fails when an operator goes back to the generation before. */
-#define ROLLOUT_TAKEN_BACK "rolled back by an operator"
+#define ROLLOUT_TAKEN_BACK "interrupted by a rollback"
 /* An operator or a failed deploy wants what ran before the rollout. */
 void rollout_take_back(struct app *a, const char *reason);
 /* EVENT_WEIGHED: decides how many workers start at once. */
