@@ -34,7 +34,8 @@ def serve(client):
     with client, contextlib.suppress(OSError):
         request = client.recv(4096)
         if not request:
-            open("tested", "w").close()
+            with open("tested", "a") as tested:
+                print(release, file=tested)
         if b"/reload" in request:
             assert os.system("sh reload.sh") == 0
         if b"/open/" in request:
@@ -187,7 +188,7 @@ takes_good_release() {
 	refuses_hanging_release
 	answer_is old
 	takes_good_release
-	[ -e tested ]
+	retry_until 60 grep -qx new tested
 	stop_master
 }
 

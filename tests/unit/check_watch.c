@@ -181,7 +181,8 @@ START_TEST(a_client_that_cannot_be_moved_holds_it_longer_unless_it_has_vanished)
 	ck_assert_uint_eq(f.events, 0);
 	ck_assert_int_eq(write(client, "x", 1), 1);
 	ck_assert_int_eq(
-	    poll(&(struct pollfd){.fd = fake_loop_fd(&f, 1, 0), .events = POLLIN}, 1, FAKE_LONG_MS), 1);
+	    poll(&(struct pollfd){.fd = fake_loop_fd(&f, 1, 0), .events = POLLIN}, 1, FAKE_LONG_MS),
+	    1);
 	ck_assert_int_eq(close(fake_loop_accept(&f, 1, 0)), 0);
 	comes_out(1, EVENT_EMPTIED);
 	ck_assert(f.last.emptied.leaves_handshakes);
@@ -200,6 +201,7 @@ START_TEST(stop_timeout_bounds_the_wait_for_a_handshake)
 	watch_worker(1, WATCH_EMPTY);
 	comes_out(1, EVENT_EMPTIED);
 	ck_assert_uint_ge(clock_now_us() - began_us, (_i == 0 ? 200 : 300) * 1000);
+	ck_assert_uint_lt(clock_now_us() - began_us, 4000 * 1000); /* the wait without that bound */
 	ck_assert(f.last.emptied.leaves_handshakes);
 	ck_assert_int_eq(close(client), 0);
 }
