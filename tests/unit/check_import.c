@@ -65,6 +65,11 @@ static const struct file files[] = {
     {"/srv/dev/a.js", PATH_TEXT, ""},
     {"/srv/dev/a.ts", PATH_TEXT, ""},
     {"/srv/dev/node_modules/ts-node/package.json", PATH_TEXT, "{}"},
+    {"/w/a.js", PATH_TEXT, ""},
+    {"/w/a.ts", PATH_TEXT, ""},
+    {"/w/src/a.ts", PATH_TEXT, ""},
+    {"/w/node_modules/ts-node/package.json", PATH_TEXT, "{}"},
+    {"/w/node_modules/tsx/package.json", PATH_TEXT, "{}"},
     {"/srv/nest/nest-cli.json", PATH_TEXT, "{}"},
     {"/srv/nest/dist/main.js", PATH_TEXT, ""},
     {"/srv/nest/a.js", PATH_TEXT, ""},
@@ -87,6 +92,7 @@ static const char *env_file; /* the text of .env */
 static const char *script; /* of an ecosystem file in JavaScript */
 static json_t *loaded; /* by that script */
 static bool is_direct;
+static struct file added[2]; /* by one test */
 
 static const struct file *
 find(const char *path)
@@ -94,6 +100,9 @@ find(const char *path)
 	for (size_t i = 0; i < FILES_LEN; i++)
 		if (strcmp(files[i].path, path) == 0)
 			return &files[i];
+	for (size_t i = 0; i < 2 && added[i].path; i++)
+		if (strcmp(added[i].path, path) == 0)
+			return &added[i];
 	return NULL;
 }
 
@@ -1533,6 +1542,53 @@ START_TEST(a_file_that_is_run_directly_stays_closer_to_the_original)
 }
 END_TEST
 
+static const struct {
+	const char *line, *path, *text; /* of the start script, and of one more file */
+	const char *bypass; /* NULL: the watcher is kept */
+} watchers[] = {
+    {"nodemon -w src --stack-size=900 a.js", .bypass = "node --stack-size=900 a.js"},
+    {"nodemon --exec ts-node --files a.ts", .bypass = "ts-node --files a.ts"},
+    {"nodemon src/a.ts", .bypass = "node --require ts-node/register src/a.ts"},
+    {"nodemon a.js", "/w/nodemon.json", "{\"ext\": \"js\", \"delay\": 1}", "node a.js"},
+    {"tsx watch --include x --env-file=x a.ts", .bypass = "node --import tsx --env-file=x a.ts"},
+    {"tsx watch --inspect a.ts", .bypass = "node --import tsx --inspect a.ts"},
+    {"node-dev --respawn -r x a.js", .bypass = "node -r x a.js"},
+    {.line = "nodemon --no-colours a.js"},
+    {.line = "nodemon a.js --cwd src"},
+    {.line = "nodemon a.js -P 100"},
+    {.line = "nodemon --exec 'node {{filename}}' a.js"},
+    {"nodemon a.mts", "/w/a.mts", "", NULL},
+    {"nodemon src/a.ts", "/w/src/tsconfig.json", "{}", NULL},
+    {"nodemon a.js", "/w/nodemon.json", "\xEF\xBB\xBF{\"env\": {\"A\": \"1\"}}", NULL},
+    {"nodemon a.js", "/w/nodemon.json", "{\"execArgs\": [\"--expose-gc\"]}", NULL},
+    {"nodemon a.js", "/w/nodemon.json", "{\"events\": {\"start\": \"make\"}}", NULL},
+    {"nodemon a.js", "/home/me/nodemon.json", "{\"env\": {\"A\": \"1\"}}", NULL},
+    {.line = "nodemon"}, /* the main file is TypeScript */
+    {.line = "tsx watch --include=.env a.ts"},
+    {.line = "tsx watch --clearScreen=false a.ts"},
+    {.line = "ts-node-dev --ignore x a.ts"},
+    {.line = "node-dev --no-notify a.js"},
+    {.line = "node-dev --deps=2 a.js"},
+    {"node-dev a.js", "/w/.node-dev.json", "{}", NULL},
+};
+
+START_TEST(a_watcher_is_bypassed_only_if_it_is_understood)
+{
+	char package[200], expected[200];
+
+	(void)snprintf(package, sizeof(package),
+	    "{\"main\": \"a.ts\", \"scripts\": {\"start\": \"%s\"}}", watchers[_i].line);
+	(void)snprintf(expected, sizeof(expected), "command = %s",
+	    watchers[_i].bypass ? watchers[_i].bypass : "npm start");
+	added[0] = (struct file){"/w/package.json", PATH_TEXT, package};
+	added[1] = (struct file){watchers[_i].path, PATH_TEXT, watchers[_i].text};
+	is_direct = true;
+	expect("pm2", "{script: 'npm', args: 'start', cwd: '/w'}", NULL, expected);
+	is_direct = false;
+	memset(added, 0, sizeof(added));
+}
+END_TEST
+
 static void
 add_languages(Suite *s)
 {
@@ -1580,6 +1636,7 @@ add_formats(Suite *s)
 	LOOP(tc, fastcgi_programs_get_their_socket_as_descriptor_0, sockets);
 	tcase_add_test(tc, the_rest_of_supervisord_goes_to_the_master_or_is_noted);
 	LOOP(tc, a_file_that_is_run_directly_stays_closer_to_the_original, direct_files);
+	LOOP(tc, a_watcher_is_bypassed_only_if_it_is_understood, watchers);
 	tcase_add_test(tc, included_files_are_read);
 	tcase_add_test(tc, processes_that_pm2_saved_are_apps);
 	tcase_add_test(tc, servers_of_an_ordinary_user_keep_their_port_in_a_reload);

@@ -27,7 +27,7 @@ struct trail {
 	bool supervised; /* pm2 or forever would start it, and go to the background */
 	bool ends_in_launcher; /* words runs a script of wrapper_is_launcher() */
 	bool watches; /* it would be started again when files change */
-	bool is_inexact; /* its watcher has options that affect the program, and that words gets wrong */
+	bool is_inexact; /* its watcher has options that words may get wrong */
 	bool lost; /* nobody here knows what comes of words */
 	const char *why; /* lost: what is the matter */
 };
