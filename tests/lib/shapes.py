@@ -81,6 +81,7 @@ LOGGED = {"line": TEXT, "time": TIME, "count": COUNT}
 OWN_LOGGED = {"line": TEXT, "time?": TIME, "count": COUNT}
 DETAILS = {
     "files?": Map({"last_error?": OWN_LOGGED, "log": List(OWN_LOGGED)}),
+    "omitted_files?": COUNT, "unresponsive_files?": Map(BOOL),
     "unix_clients?": {"connected": COUNT, "queued": COUNT}, "watch?": {"time": TIME, "count": COUNT, "text": TEXT},
     "last_error?": LOGGED, "log": List(LOGGED), "clients?": CLIENTS,
     "peers?": Map({"connections": COUNT, "connecting?": COUNT, "received_ms_ago?": COUNT,

@@ -62,6 +62,37 @@ END
 	stop_master
 }
 
+@test "logs beyond the sixth are counted" {
+	cat > app.sh << 'END'
+for i in {1..8}; do
+	exec {fd}>> $i.log
+	echo "ERROR from $i" >&$fd
+done
+END
+	configure "listen = none"
+	start_master
+	retry_until 20 details_have '(.files | length) == 6 and .omitted_files == 2'
+	has_valid_json
+	run -0 ctl why shop
+	[[ $output == *"beyond the sixth were not read (2)"* ]]
+	stop_master
+}
+
+@test "a log that does not respond is named, and the others are still read" {
+	echo 'exec 10>> own.log; echo "ERROR in the file" >&10; echo "ERROR in memory"' > app.sh
+	configure "listen = none" "log = file:$T/shop.log"
+	start_master
+	retry_until 20 details_have '.files and .last_error'
+	# This is opened along with the log. Like a file on a stuck mount, a FIFO blocks open().
+	mkdir -p "$BROOD_STATE_DIR"
+	mkfifo "$BROOD_STATE_DIR/$NAME.log.deleted"
+	run -0 timeout 60 brood -i "$NAME" why shop --timeout 10s
+	[[ $output == *"$T/shop.log did not respond"* ]]
+	[[ $output == *"ERROR in memory"* && $output == *"ERROR in the file"* ]]
+	rm "$BROOD_STATE_DIR/$NAME.log.deleted"
+	stop_master
+}
+
 @test "clients that wait at a UNIX socket are counted" {
 	: > app.sh
 	configure "listen = unix:$T/s" "take = fds" "stop_timeout = 1s"

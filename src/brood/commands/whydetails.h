@@ -13,7 +13,7 @@ struct port_sockets;
 struct term;
 
 /* Sets why["details"] (FINDINGS in brood(1)) for app, which is part of in->status. Leaves out what cannot be
- * read. deadline_us is for the queries to the master. */
+ * read. deadline_us must not be 0. */
 void whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
     const struct port_sockets *sockets, uint64_t deadline_us);
 /* Prints the details that neither a finding nor a crash already shows. Returns the number of rows. */

@@ -6,10 +6,13 @@
 #define BROOD_LOGS_OWNLOG_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
-/* Returns a new "files" object (FINDINGS in brood(1)) for an app's status, or NULL if no file has anything to show.
- * usage_is_visible() must be true for its master. */
-json_t *ownlog_search(const json_t *app);
+typedef bool ownlog_filter_fn(const void *arg, const char *path);
+
+/* Sets "files" and "omitted_files" (FINDINGS in brood(1)) for an app's status; usage_is_visible() must be true for its
+ * master. Asks may_read before each access to a file. Leaves descriptors open, so call it in a child. */
+void ownlog_search(json_t *details, const json_t *app, ownlog_filter_fn *may_read, const void *arg);
 /* Returns the result of lasterror_search_finish() for one of `count` files that share the limits on reading,
  * or NULL if it cannot be read or has nothing to show. */
 json_t *ownlog_search_file(const char *path, size_t count);
