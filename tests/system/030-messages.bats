@@ -78,6 +78,80 @@ END
 	stop_master
 }
 
+@test "a message to all reaches workers that are starting or standing by, also after a failed reload" {
+	local old new
+
+	mkfifo "$T"/say.0.{1,2}
+	touch "$T/go.1"
+	KEYS="min_uptime = 1h" speakers 1 --messages "$T/heard.%g" --speak "$T/say.%s.%g" \
+		--send "'{\"brood\":\"beat\"}'" --ready-after "$T/go.1"
+	old=$(worker 0)
+	rm "$T/go.1"
+	ctl reload web --no-wait
+	retry_until 20 heard 2 '"brood":"hello"'
+	say 0.1 '{"brood":"send","to":"web","data":"from the old one"}'
+	retry_until 20 heard 2 'from the old one'
+
+	touch "$T/go.1"
+	retry_until 20 slot_is 0 '.leaving[0].pid' "$old"
+	new=$(worker 0)
+	say 0.2 '{"brood":"send","to":"web","data":"from the new one"}'
+	retry_until 20 heard 1 'from the new one'
+	[ "$(ctl send web.0 '"to the slot"')" = "delivered to 1 worker" ]
+	retry_until 20 heard 2 'to the slot'
+
+	kill -KILL "$new"
+	retry_until 20 serves_anew 0 "$new"
+	[ "$(worker 0)" = "$old" ]
+	ctl send web '"last"'
+	retry_until 20 heard 1 '"last"'
+	[ "$(heard_count 1 '"brood":"message"') $(heard_count 2 '"brood":"message"')" = "2 2" ]
+	stop_master
+}
+
+@test "messages to all that are sent across reloads reach every worker exactly once, until it exits" {
+	local file sender
+
+	touch "$T/reloads"
+	KEYS=$'max_generations = 4\nstop_timeout = 1h' speakers 2 --messages "$T/told.%p" --drain-until "$T/exit"
+	(
+		for ((n = 1; n == 1 || $(wc -l < "$T/reloads") < 3; n++)); do
+			ctl send web "$n" > /dev/null
+		done
+		ctl send web "$n" > /dev/null
+		echo "$n" > "$T/sent"
+	) 3>&- &
+	sender=$!
+	PIDS+=("$sender")
+	for _ in 1 2 3; do
+		ctl reload web
+		echo >> "$T/reloads"
+	done
+	wait "$sender"
+	[ "$(cat "$T"/told.* | grep -c '"brood":"hello"')" = 8 ]
+	for file in "$T"/told.*; do
+		retry_until 20 grep -q "\"data\":$(< "$T/sent")}" "$file"
+		json_holds -s 'map(.data // empty) | . == [range(first; last + 1)]' "$file"
+	done
+	touch "$T/exit"
+	stop_master
+}
+
+@test "the last message of a worker arrives even if the worker exits with messages unread" {
+	local old
+
+	speakers 2 --only-slot 0 --deaf
+	old=$(worker 0)
+	ctl send web '"unread"'
+	kill -STOP "$MASTER"
+	say 0 '{"brood":"send","to":"web","data":"goodbye"}'
+	kill -TERM "$old"
+	retry_until 20 ended "$old"
+	kill -CONT "$MASTER"
+	retry_until 20 heard 1 goodbye
+	stop_master
+}
+
 # How many of the workers that serve were told last that they lead.
 told_leaders() {
 	local pid n=0

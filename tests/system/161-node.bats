@@ -232,6 +232,19 @@ balance = dispatch" node_web 4 '[["http", 3000]]'
 	stop_master
 }
 
+@test "a message to all reaches the worker on standby and its successor, but no spare" {
+	local old
+
+	KEYS=$'min_uptime = 1h\nspares = 1' node_web 1 "[[\"http\",$PORT]]"
+	old=$(worker 0)
+	ctl reload web --no-wait
+	retry_until 30 slot_is 0 '.leaving[0].pid' "$old"
+	run -0 ctl send web '{"say":{"brood":"send","to":"web","data":"hi"}}'
+	[ "$output" = "delivered to 2 workers" ]
+	retry_until 20 said 2 'got .*"from":"web.0","data":"hi"'
+	stop_master
+}
+
 @test "a worker that leaves by its own word is replaced, and none is missed" {
 	KEYS="listen = 127.0.0.1:$PORT" node_web 2 "[[\"http\",$PORT]]"
 	local way slot pid

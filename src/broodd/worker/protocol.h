@@ -34,8 +34,7 @@ struct protocol {
 	void (*drop_fd)(struct node *n);
 	/* Sends that descriptor with a message to the addressed workers. Returns their number, or -1 if
 	 * the frame has no descriptor. */
-	int (*send_fd)(
-	    struct node *n, int slot, int not_slot, const char *from, const json_t *data);
+	int (*send_fd)(struct node *n, int slot, const char *from, const json_t *data);
 
 	/* For another master: what load() needs to go on with the same worker. Requests and descriptors that
 	 * are under way are lost; is_settled() returns true if there are none. */
