@@ -16,6 +16,7 @@ static const struct {
     {"x.yml", "services:\n  web:\n", "is a Docker Compose file"},
     {"package.json", "{}", "brood start -- npm start"},
     {"x.conf", "; c\n [program:web]\ncommand=x", "brood import supervisord x.conf -o"},
+    {"x.conf", "[fcgi-program:web]\ncommand=x", "brood run x.conf`"},
     {"shop.service", "[Unit]\n[Service]\nExecStart=/x\n", "brood import systemd shop.service -o"},
     {"app.js", "setInterval(x)", "brood start app.js`"},
     {"server.js", "apps = {\n include: 1,\n web: 'script'}", "brood start server.js`"},

@@ -314,6 +314,7 @@ static const struct {
     {"User=ann\nGroup=www\nWorkingDirectory=/srv/shop\nExecStart=/v/gunicorn -b unix:../a.sock -m 007 app",
         "listen = unix:/srv/a.sock?mode=0770&owner=ann&group=www\ntake = fds\n!handover = auto"},
     {"ExecStart=/v/gunicorn --bind=unix:/run/a -b :80 app", "handover = auto"},
+    {"ExecStart=/v/gunicorn --bind=unix:/run/a -b:80 app", "handover = auto"},
     {"Type=forking\nPIDFile=/run/x\nExecStart=/bin/x --daemon -a",
         "command = /bin/x -a\nnote Type"},
     {"Type=forking\nExecStart=/usr/sbin/nginx -g 'daemon on;'",
@@ -431,6 +432,64 @@ START_TEST(each_key_of_a_service_has_its_place)
 	files = here;
 	expect("shop.service", keys[_i].wanted);
 	str_free(&text);
+}
+END_TEST
+
+static const struct {
+	const char *options, *more; /* for ExecStart; further lines */
+	const char *config; /* the text of /srv/shop/gunicorn.conf.py, or NULL */
+	const char *mode; /* NULL: it is unknown */
+} umasks[] = {
+    {"", "", NULL, "0777"},
+    {"--umask 0o007", "", NULL, "0770"},
+    {"--umask=0O_27", "", NULL, "0750"},
+    {"-m007", "", NULL, "0770"},
+    {"-m=0117", "", NULL, "0660"},
+    {"-Rm 0x3F", "", NULL, "0700"},
+    {"--um 0b111", "", NULL, "0770"},
+    {"-m 0 --umas 6_3", "", NULL, "0700"},
+    {"--user m -nm", "", NULL, "0777"},
+    {"-m u=rwx", "", NULL, NULL},
+    {"", "Environment='GUNICORN_CMD_ARGS=-w 2 -m \"007\"'", NULL, "0770"},
+    {"-m 077", "Environment=GUNICORN_CMD_ARGS=-m007", "umask = 7", "0700"},
+    {"", "", "workers = 2", "0777"},
+    {"", "", "umask = 7", NULL},
+    {"", "WorkingDirectory=/srv/elsewhere", NULL, NULL},
+    {"", "", "from base import *", NULL},
+    {"-c file:gunicorn.conf.py", "", "workers = 2", "0777"},
+    {"--config=missing.py", "", "workers = 2", NULL},
+    {"", "Environment=GUNICORN_CMD_ARGS=-cpython:shop.conf", NULL, NULL},
+};
+
+START_TEST(the_socket_of_gunicorn_keeps_its_mode)
+{
+	char unit[256], wanted[64] = "handover = after\n!take = fds\nnote ExecStart";
+	const char *config = umasks[_i].config;
+	const struct file here[FILES_MAX] = {
+	    {"/u/shop.service", unit}, {config ? "/srv/shop/gunicorn.conf.py" : NULL, config}};
+
+	(void)snprintf(unit, sizeof(unit),
+	    "[Service]\nWorkingDirectory=/srv/shop\nExecStart=/v/gunicorn -b unix:/run/a %s app\n%s\n",
+	    umasks[_i].options, umasks[_i].more);
+	if (umasks[_i].mode)
+		(void)snprintf(wanted, sizeof(wanted),
+		    "listen = unix:/run/a?mode=%s\n!note ExecStart", umasks[_i].mode);
+	files = here;
+	expect("shop.service", wanted);
+}
+END_TEST
+
+START_TEST(the_note_on_a_reload_says_that_a_stop_command_closes_the_port)
+{
+	const struct file here[FILES_MAX] = {{"/u/shop.service",
+	    "[Service]\nExecStart=/bin/x\nExecStop=/bin/ctl stop\nExecReload=/bin/ctl restart\n"}};
+	struct result r;
+
+	files = here;
+	r = import("shop.service");
+	ck_assert(has_line(str_text(&r.config), "handover = after"));
+	ck_assert_ptr_nonnull(strstr(str_text(&r.notes), "stops the old process first"));
+	result_free(&r);
 }
 END_TEST
 
@@ -736,6 +795,8 @@ main(void)
 	int failed;
 
 	LOOP(tc, each_key_of_a_service_has_its_place, keys);
+	LOOP(tc, the_socket_of_gunicorn_keeps_its_mode, umasks);
+	tcase_add_test(tc, the_note_on_a_reload_says_that_a_stop_command_closes_the_port);
 	LOOP(tc, units_that_belong_together_are_read_together, sets);
 	LOOP(tc, what_is_no_unit_is_refused, refused);
 	LOOP(tc, calendar_events_become_schedules, calendars);

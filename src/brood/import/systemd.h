@@ -143,7 +143,8 @@ void sd_note_left(struct sd *s);
 /* false: the app has none. */
 bool sd_add_sockets(struct sd *s);
 /* The same for a UNIX socket that the options of gunicorn name, since gunicorn removes the file of a
- * socket of its own when it ends, also after another one has made it anew. */
+ * socket of its own when it ends, also after another one has made it anew. If the socket's mode is
+ * unknown, it writes handover = after instead, and also returns true. */
 bool sd_add_gunicorn_socket(
     struct sd *s, const struct command *c, const char *directory, const char *user);
 void sd_add_timer(struct sd *s);
