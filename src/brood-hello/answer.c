@@ -342,23 +342,27 @@ const struct brood_route answer_routes[] = {
 
 /* The router would accept other spellings of /crash, which a proxy's access rules may not know. */
 static bool
-is_respelled_read(const struct brood_request *r)
+is_respelled(const struct brood_request *r)
 {
-	const char *method = brood_request_method(r), *target = brood_request_target(r);
+	const char *target = brood_request_target(r), *end = target + strcspn(target, "?#");
 	bool is_ours = *target == '/' || strncasecmp(target, "http://", 7) == 0;
+	char path[32]; /* longer than any route */
+	int len = brood_request_path(r, path, sizeof path);
 
-	return (!is_ours || target[strcspn(target, "%?#")] == '%') &&
-	       (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
+	return !is_ours || len < 0 || (len > 1 && strncmp(end - len, path, (size_t)len) != 0);
 }
 
 void
 answer_request(struct brood_request *r, void *data)
 {
 	struct door *d = data;
+	const char *method = brood_request_method(r);
 
 	d->hello->requests++;
-	if (is_respelled_read(r))
+	if (!is_respelled(r))
+		brood_router_dispatch(d->hello->router, r, d);
+	else if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0)
 		answer_not_found(r, d);
 	else
-		brood_router_dispatch(d->hello->router, r, d);
+		answer_not_allowed(r, d);
 }

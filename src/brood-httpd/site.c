@@ -303,27 +303,30 @@ const struct brood_route site_routes[] = {
 
 /* The router would accept other spellings of a path, which a proxy's access rules may not know. */
 static bool
-is_respelled_read(const struct brood_request *r)
+is_respelled(const struct brood_request *r)
 {
-	const char *method = brood_request_method(r), *target = brood_request_target(r);
+	char path[32]; /* longer than any route */
+	int len = brood_request_path(r, path, sizeof(path));
 
-	return (*target != '/' || target[strcspn(target, "%?#")] == '%') &&
-	       (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0);
+	return len < 0 || strncmp(brood_request_target(r), path, (size_t)len) != 0;
 }
 
 void
 site_on_request(struct brood_request *r, void *data)
 {
 	struct httpd *h = data;
+	const char *method = brood_request_method(r);
 
 	if (!hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts))
 		respond_text(r, 403,
 		    "Unknown host name. If it is correct, add it to hosts in the [http] section; "
 		    "see brood.conf(5).\n");
-	else if (is_respelled_read(r))
+	else if (!is_respelled(r))
+		brood_router_dispatch(h->router, r, h);
+	else if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0)
 		respond_not_found(r, h);
 	else
-		brood_router_dispatch(h->router, r, h);
+		respond_read_only(r, h);
 }
 
 /* --- the last hour ------------------------------------------------------------------------------- */

@@ -131,6 +131,8 @@ has_last_words() {
 	is 404 //livez
 	is 404 /%6civez
 	is 405 /%6civez -d x=1
+	is 404 /a/../livez --path-as-is
+	is 405 /a/../livez --path-as-is -d x=1
 	is 404 / --request-target http://localhost/livez
 	is 200 /livez?x=%20
 	is 200 /livez -H 'Host: status.example.com:80'

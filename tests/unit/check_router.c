@@ -18,6 +18,8 @@ static int client;
 static FILE *messages; /* standard error, while a table is checked */
 static char value[256]; /* of {v} in the last request */
 static int value_len;
+static char seen_path[24]; /* of the last request, as the middleware saw it */
+static int seen_path_len;
 
 static void
 respond_with_index(struct brood_request *r, void *data, int index)
@@ -50,6 +52,7 @@ middleware(struct brood_request *r, void *data)
 {
 	(void)data;
 	ck_assert_int_eq(brood_request_param(r, "v", value, sizeof value), -ENOENT);
+	seen_path_len = brood_request_path(r, seen_path, sizeof seen_path);
 	(void)brood_respond_header(r, "X-Wrapped", "yes");
 	brood_router_dispatch(router, r, &router);
 }
@@ -166,6 +169,44 @@ START_TEST(requests_reach_the_most_specific_route)
 	}
 	use_routes((const char *[]){"/{v...}", "OPTIONS /", NULL});
 	ck_assert_int_eq(ask("OPTIONS", "*"), 1);
+}
+END_TEST
+
+START_TEST(dot_components_reach_no_route_that_ends_in_a_slash)
+{
+	use_routes((const char *[]){"/", "/public/", NULL});
+	ck_assert_int_eq(ask("GET", "/public/../admin"), 404);
+	ck_assert_int_eq(ask("GET", "/public/a%2f%2e%2E"), 404);
+	ck_assert_int_eq(ask("GET", "/public//%00/../a"), 404);
+	ck_assert_int_eq(ask("GET", "/./public/a"), 404);
+	ck_assert_int_eq(ask("GET", "/public/.a/...?/.."), 1);
+	/* These must not fall through to the catch-all route, which may be less strict. */
+	ck_assert_int_eq(ask("GET", "/public//a"), 1);
+	ck_assert_int_eq(ask("GET", "/public/%00"), 1);
+}
+END_TEST
+
+START_TEST(middleware_sees_the_path_that_the_router_matches)
+{
+	static const char *const spellings[] = {
+	    "/admin/a+b", "/%61dmin/a%2Bb?x=/..", "http://host/admin/a+b", "/admin/a+b#x"};
+	static const char *const invalid[] = {
+	    "/a/../admin/", "/a/%2e", "//admin/", "/%2Fadmin/", "/admin/%00", "*"};
+
+	use_routes((const char *[]){"/admin/", NULL});
+	for (size_t i = 0; i < COUNT(spellings); i++) {
+		ck_assert_int_eq(ask("GET", spellings[i]), 0);
+		ck_assert_str_eq(seen_path, "/admin/a+b");
+		ck_assert_int_eq(seen_path_len, 10);
+	}
+	for (size_t i = 0; i < COUNT(invalid); i++) {
+		(void)ask("OPTIONS", invalid[i]);
+		ck_assert_msg(seen_path_len == -EINVAL, "%s", invalid[i]);
+	}
+	(void)ask("GET", "http://host?x");
+	ck_assert_str_eq(seen_path, "/");
+	(void)ask("GET", "/admin/89012345678901234");
+	ck_assert_int_eq(seen_path_len, -ENOSPC);
 }
 END_TEST
 
@@ -369,6 +410,8 @@ add_tests(TCase *tc)
 {
 	tcase_set_timeout(tc, 120);
 	tcase_add_test(tc, requests_reach_the_most_specific_route);
+	tcase_add_test(tc, dot_components_reach_no_route_that_ends_in_a_slash);
+	tcase_add_test(tc, middleware_sees_the_path_that_the_router_matches);
 	tcase_add_test(tc, a_bad_pattern_is_named);
 	tcase_add_test(tc, tables_behave_as_sets_of_requests);
 	tcase_add_test(tc, a_parameter_is_the_text_that_was_encoded);
