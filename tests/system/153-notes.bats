@@ -52,7 +52,7 @@ follow() {
 		const WebSocket = require("ws");
 		const log = line => require("fs").appendFileSync(process.argv[2], line + "\n");
 		(function connect() {
-			const ws = new WebSocket(process.argv[1]);
+			const ws = new WebSocket(process.argv[1], {origin: process.env.ORIGIN});
 			ws.on("open", () => { ws.send("ignored"); ws.ping(); });
 			ws.on("pong", () => log("open"));
 			ws.on("message", data => log(JSON.parse(data).text));
@@ -93,6 +93,18 @@ has_connections() {
 	stop_notes
 }
 
+@test "a WebSocket needs an Upgrade header, and is closed to the pages of other sites" {
+	local origin handshake=(-H 'Connection: Upgrade' -H 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==' -m 5)
+
+	start_notes
+	responds 400 /live "${handshake[@]}" -H 'Upgrade: h2c'
+	for origin in http://evil.example "$URL.evil.example" null; do
+		responds 403 /live "${handshake[@]}" -H 'Upgrade: WebSocket' -H "Origin: $origin"
+	done
+	ORIGIN=$URL follow own
+	stop_notes
+}
+
 @test "a note is shared over HTTPS, without holding up other requests, and only with a trusted server" {
 	local port=$PORT sharing
 
@@ -101,6 +113,8 @@ has_connections() {
 		const fs = require("fs"), dir = process.argv[1];
 		const keys = {key: fs.readFileSync(dir + "/key.pem"), cert: fs.readFileSync(dir + "/cert.pem")};
 		require("https").createServer(keys, (request, response) => {
+			if (fs.existsSync("moved"))
+				response.writeHead(301, {Location: "/new"});
 			const respond = () => fs.existsSync("go") ? response.end("thanks") : setTimeout(respond, 20);
 			request.on("data", data => fs.appendFileSync("shared", data)).on("end", respond);
 		}).listen(+process.argv[2], "127.0.0.1", () => fs.writeFileSync("listening", ""));' \
@@ -123,6 +137,8 @@ has_connections() {
 	touch go
 	wait "$sharing"
 	json_holds '. == {id: 1, text: "secret"}' shared
+	touch moved
+	responds 502 /notes/1/share -X POST
 	stop_notes
 }
 
@@ -176,4 +192,28 @@ has_connections() {
 	app_is .crashes 0
 	stop_master 60
 	[ "$MASTER_EXIT" = 0 ]
+}
+
+@test "during a reload, the clients of the old worker get the notes that the new one saves" {
+	local old i
+
+	write_conf <<- END
+		[app:web]
+		command = $BATS_FILE_TMPDIR/notes
+		directory = $T
+		listen = 127.0.0.1:$PORT
+		workers = 1
+		min_uptime = 1h
+	END
+	start_master
+	old=$(worker 0)
+	follow a
+	ctl reload web --no-wait
+	retry_until 60 slot_is 0 '.leaving[0].pid' "$old"
+	for i in 1 2 3; do
+		add_note "$i"
+		retry_until 20 ends_with a "$i"
+	done
+	[ "$(tr '\n' ' ' < a)" = "open 1 2 3 " ]
+	stop_master 60
 }

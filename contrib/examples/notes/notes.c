@@ -6,10 +6,12 @@
  *
  * POST /notes/ID/share sends a note to the webhook; NOTES_CA can name a file of trusted certificates.
  * WebSocket clients of /live get every new note, whichever worker saved it. There is no authentication.
+ * It needs SQLite 3.35 or later, for RETURNING.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/queue.h>
 
 #include <brood.h>
@@ -20,6 +22,10 @@
 #include <openssl/sha.h>
 #include <sqlite3.h>
 #include <wslay/wslay.h>
+
+#if SQLITE_VERSION_NUMBER < 3035000
+#error "notes needs SQLite 3.35 or later"
+#endif
 
 #define TEXT_MAX 4096
 
@@ -151,7 +157,8 @@ publish(struct brood_worker *w, const char *from, const char *json, size_t len, 
 	}
 }
 
-/* In a reload, "going away" tells the clients to reconnect. They then reach a new worker. */
+/* In a reload, "going away" tells the clients to reconnect. They then reach a new worker, and can
+ * GET /notes for any that they missed in between. */
 static void
 close_clients(struct brood_worker *w, uint64_t deadline_ms, void *data)
 {
@@ -162,18 +169,36 @@ close_clients(struct brood_worker *w, uint64_t deadline_ms, void *data)
 	}
 }
 
+/* A browser lets the page of any site open a WebSocket, but names that site in Origin. Other clients
+ * need not send one. A reverse proxy must pass on the Host header. */
+static bool
+is_same_origin(const struct brood_request *r)
+{
+	const char *origin = brood_request_header(r, "Origin");
+	const char *host = brood_request_header(r, "Host");
+	const char *site = origin != NULL ? strstr(origin, "://") : NULL;
+
+	return origin == NULL || (site != NULL && host != NULL && strcasecmp(site + 3, host) == 0);
+}
+
 static void
 follow_notes(struct brood_request *r, void *data)
 {
 	const struct wslay_event_callbacks io = {
 	    .recv_callback = client_recv, .send_callback = client_send};
 	const char *key = brood_request_header(r, "Sec-WebSocket-Key");
+	const char *upgrade = brood_request_header(r, "Upgrade");
 	unsigned char digest[SHA_DIGEST_LENGTH];
 	char text[64];
 	struct client c;
 
-	if (key == NULL || strlen(key) != 24) {
+	if (upgrade == NULL || strcasecmp(upgrade, "websocket") != 0 || key == NULL ||
+	    strlen(key) != 24) {
 		fail(r, 400, "expected a WebSocket handshake");
+		return;
+	}
+	if (!is_same_origin(r)) {
+		fail(r, 403, "the page belongs to another site");
 		return;
 	}
 	/* RFC 6455, section 4.2.2. */
@@ -211,6 +236,7 @@ call_webhook(void *body)
 	struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
 	CURL *curl = curl_easy_init();
 	CURLcode code;
+	long status = 0;
 
 	(void)curl_easy_setopt(curl, CURLOPT_URL, getenv("NOTES_WEBHOOK"));
 	if (getenv("NOTES_CA") != NULL)
@@ -218,16 +244,18 @@ call_webhook(void *body)
 	(void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	(void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, (char *)body);
 	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard);
-	(void)curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
 	(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT, 20L);
 	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L); /* required in threads */
 	code = curl_easy_perform(curl);
+	(void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
 	if (code != CURLE_OK)
 		(void)fprintf(stderr, "notes: webhook: %s\n", curl_easy_strerror(code));
+	else if (status / 100 != 2) /* after a redirect, nobody has the note either */
+		(void)fprintf(stderr, "notes: webhook: status %ld\n", status);
 	curl_easy_cleanup(curl);
 	curl_slist_free_all(headers);
 	OPENSSL_thread_stop(); /* a pool thread may outlive OpenSSL's cleanup at exit */
-	return code == CURLE_OK ? 0 : -EIO;
+	return code == CURLE_OK && status / 100 == 2 ? 0 : -EIO;
 }
 
 /* --- the routes ------------------------------------------------------------------------------ */
