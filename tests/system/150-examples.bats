@@ -225,6 +225,19 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	end_by_hand
 }
 
+@test "spin: /ping still answers while a worker is stuck in an endless request" {
+	local stuck
+
+	cluster spin "listen = 127.0.0.1:$PORT"
+	spawn curl -s "http://127.0.0.1:$PORT/spin"
+	log_has 'worker [0-9]+ is stuck'
+	stuck=$(sed -n 's/.*worker \([0-9]*\) is stuck.*/\1/p' "$LOG")
+	run -0 curl -sf -m 60 -H 'Connection: close' "http://127.0.0.1:$PORT/ping?[1-20]"
+	[ "$(grep -cx pong <<< "$output")" = 20 ]
+	kill -KILL "$stuck"
+	stop_master 60
+}
+
 @test "a second copy of cluster serves another port" {
 	local first first_port=$PORT
 
