@@ -10,7 +10,8 @@ setup() {
 	export BROOD_STEER_SWAP=no
 	# Like gunicorn, it listens before it loads its release. The argument says how it waits for clients.
 	cat > server.py << 'END'
-import contextlib, os, select, socket, sys, threading, time
+import contextlib, os, select, signal, socket, sys, threading, time
+signal.signal(signal.SIGCONT, lambda *_: open("continued", "w").close())
 way, where = sys.argv[1:]
 if os.path.exists("metrics"):
     metrics = socket.create_server(("127.0.0.1", int(open("metrics").read())))
@@ -228,6 +229,15 @@ takes_good_release() {
 	echo new > release
 	retry_until 60 ended "$SPAWNED"
 	wait "$SPAWNED"
+	stop_master
+}
+
+@test "a busy old worker is not paused while the test connections stay in the queue" {
+	start_web serial "$PORT"
+	hold_connection
+	refuses_hanging_release
+	[ ! -e continued ]
+	rm holding
 	stop_master
 }
 

@@ -20,8 +20,8 @@ struct balance {
 	struct epollsets *epollsets; /* epollsets.c: one entry for each app */
 	struct sharing *sharing; /* sharing.c */
 	uint64_t next_freeze_us; /* migrate.c: no serving worker is frozen before then */
-	struct freeze paused; /* probe/shared.c: old workers, during a test connection */
-	uint64_t next_pause_us; /* none is paused before then */
+	struct freeze paused; /* probe/pause.c: other workers, during a test connection */
+	uint64_t next_pause_us; /* probe/shared.c pauses none before then */
 };
 
 /* What this folder keeps of one worker, from the start of its process to the end. proc->balance

@@ -4,6 +4,8 @@ src_broodd_balance_libbalance_a_SOURCES += \
 	src/broodd/probe/aim.h \
 	src/broodd/probe/dial.c \
 	src/broodd/probe/dial.h \
+	src/broodd/probe/pause.c \
+	src/broodd/probe/pause.h \
 	src/broodd/probe/probe.c \
 	src/broodd/probe/probe.h \
 	src/broodd/probe/program.c \
