@@ -73,7 +73,7 @@ SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat":
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
 FINDINGS = List({
     "kind": one_of("not_ready failed_run failed_migration few_descriptors stalled crashes_often http_errors "
-                   "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy"),
+                   "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
 CLIENTS = {"connected": COUNT, "queued?": COUNT, "queued_ms?": COUNT, "unanswered?": COUNT, "unanswered_ms?": COUNT}
@@ -111,6 +111,7 @@ APP = {
                             "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
+    "check_skipped?": TEXT,
     "slots": List(SLOT), "spares": List(SPARE),
 }
 STATUS = {

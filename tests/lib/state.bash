@@ -80,3 +80,8 @@ refused() {
 	printf '%s\nexit code %s, wanted %s\n%s\nwanted: %s\n' "$*" "$status" "$code" "$output" "$text"
 	return 1
 }
+
+# Every worker of web has passed its last health check.
+is_monitored() {
+	[ "$(app_field .monitored)" = true ]
+}

@@ -223,7 +223,7 @@ on_epollset_action(struct sim *s, const struct action *a)
 	if (a->kind == ACTION_EPOLLSET_CUT && !p->set_given)
 		wrong(s, "a worker is cut off that has no set");
 	p->set_given |= a->kind == ACTION_EPOLLSET_GIVE;
-	p->set_joined |= a->kind == ACTION_EPOLLSET_JOIN;
+	p->set_joined |= a->kind == ACTION_EPOLLSET_JOIN && !a->epollset.is_trial;
 	p->set_cut |= a->kind == ACTION_EPOLLSET_CUT;
 }
 

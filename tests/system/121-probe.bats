@@ -288,23 +288,22 @@ probe_interval = 100ms"
 	stop_master
 }
 
-@test "workers that share one socket are not told apart, which is said once" {
+@test "workers that share one socket are told apart only by HTTP checks" {
 	# Where it is the configuration that says so, it is refused.
 	web_conf 2 "balance = shared
-probe = http:/healthz"
+ready = tcp"
 	start_master || true
 	[ "$MASTER_EXIT" = 78 ]
-	log_has 'probe = http:/path must reach each worker individually, which requires'
+	log_has 'ready = tcp must reach each worker individually, which requires'
 	# Where it is the kernel: this one is said to be too old to replace a program in use.
 	web_conf 2 "ready = tcp
 probe = http:/healthz
 probe_interval = 100ms"
 	export BROOD_STEER_SWAP=no
 	start_master
-	retry_until 20 logged 'health check skipped: cannot be addressed'
-	sleep 0.5
-	[ "$(event_count probe_failed)" -le 2 ]
-	[ "$(requests /healthz 0)" = 0 ]
+	is_checked() { [ "$(requests /healthz 0)" -gt 0 ]; }
+	retry_until 20 is_checked
+	[ "$(event_count probe_failed)" = 0 ]
 	[ "$(get /)" = ok ]
 	stop_master
 }

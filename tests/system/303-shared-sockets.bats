@@ -241,13 +241,14 @@ takes_good_release() {
 	stop_master
 }
 
-@test "a skipped health check does not move to a port that opens later" {
+@test "a health check does not move to a port that opens later" {
 	unset BROOD_STEER_SWAP
 	start_web thread "$T/web.sock" 'probe = http:/' 'probe_interval = 100ms' \
 		'[app:clock]' 'command = sleep 1000' 'workers = 1' 'listen = none' \
 		"probe = exec:sh -c 'echo >> $T/ticks'" 'probe_interval = 100ms'
-	retry_until 60 logged 'health check skipped'
+	retry_until 60 is_monitored
 	ask "/open/$PORT"
+	retry_until 60 logged 'health check skipped'
 	: > ticks
 	retry_until 60 awk 'END { exit NR < 10 }' ticks
 	run ! logged 'health check / failed'

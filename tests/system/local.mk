@@ -72,6 +72,7 @@ long_system_tests = \
 	tests/system/121-probe.bats \
 	tests/system/302-unsteered.bats \
 	tests/system/303-shared-sockets.bats \
+	tests/system/305-health-checks.bats \
 	tests/system/076-faults-w.bats \
 	tests/system/020-notify.bats \
 	tests/system/215-unix-servers.bats \

@@ -40,6 +40,7 @@ struct member {
 	unsigned neighbours;
 	bool own_slot_only;
 	bool joined;
+	bool is_on_trial; /* until then, it reads only its own sockets */
 	int set;
 	struct epollset_source *sources;
 	size_t sources_len;
@@ -168,11 +169,11 @@ reaches(const struct epollset_group *g, const struct member *m, const struct pla
 static bool
 should_read(const struct epollset_group *g, const struct member *m, const struct place *p)
 {
-	if (!m->joined || !reaches(g, m, p))
+	if (!(m->joined || m->is_on_trial) || !reaches(g, m, p))
 		return false;
 	if (p->ls->shape != LISTENER_STEERED || (p->slot == m->slot && p->seat == m->seat))
 		return true;
-	return g->alone[p->slot * SEATS + p->seat] == 0;
+	return m->joined && g->alone[p->slot * SEATS + p->seat] == 0;
 }
 
 static struct place *
@@ -320,7 +321,7 @@ offer_again(const struct epollset_group *g, const struct place *p)
 static void
 empty(const struct epollset_group *g, struct member *m)
 {
-	m->joined = false;
+	m->joined = m->is_on_trial = false;
 	for (size_t i = 0; i < m->len; i++) {
 		bool was_in = m->places[i].in;
 
@@ -577,6 +578,17 @@ epollset_join(struct epollset_group *g, worker_id worker, unsigned width)
 	return r;
 }
 
+int
+epollset_begin_trial(struct epollset_group *g, worker_id worker)
+{
+	struct member *m = find(g, worker);
+
+	if (!m)
+		return 0;
+	m->is_on_trial = true;
+	return settle_member(g, m, false);
+}
+
 void
 epollset_cut(struct epollset_group *g, worker_id worker)
 {
@@ -688,9 +700,10 @@ save_member(const struct member *m)
 		    places, json_pack("{s:o, s:i, s:i, s:b}", "listener", fields_text(p->ls->key),
 		                "slot", (int)p->slot, "seat", (int)p->seat, "in", p->in));
 	}
-	return json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:i, s:o}", "worker", (int)m->id, "slot",
+	return json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:b, s:i, s:o}", "worker", (int)m->id, "slot",
 	    (int)m->slot, "seat", (int)m->seat, "neighbours", (int)m->neighbours, "own_slot_only",
-	    m->own_slot_only, "joined", m->joined, "set_fd", m->set, "places", places);
+	    m->own_slot_only, "joined", m->joined, "on_trial", m->is_on_trial, "set_fd", m->set,
+	    "places", places);
 }
 
 json_t *
@@ -752,6 +765,7 @@ epollset_load(struct epollset_group *g, const struct epollset_worker *who, const
 		return r;
 	LL_APPEND(g->slots[m->slot], m);
 	m->joined = json_is_true(json_object_get(member, "joined"));
+	m->is_on_trial = json_is_true(json_object_get(member, "on_trial"));
 	json_array_foreach(json_object_get(member, "places"), i, o)
 	{
 		const struct listener *ls =

@@ -66,6 +66,8 @@ bool epollset_group_is_idle(const struct epollset_group *g);
 /* Sends the worker an empty set, with the listeners that the set may hold later. On failure the
  * worker has no set. */
 int epollset_give(struct epollset_group *g, const struct epollset_worker *who, unsigned width);
+/* The worker is to get its HTTP check: adds its own sockets to its set. Its seat is still left alone. */
+int epollset_begin_trial(struct epollset_group *g, worker_id worker);
 /* The worker is ready: fills its set, and registers the others again behind it at its own seat. */
 int epollset_join(struct epollset_group *g, worker_id worker, unsigned width);
 /* Empties the worker's set, so that it accepts no more connections, except for an event that it has

@@ -138,7 +138,9 @@ epollsets_join(struct loop *l, const struct action *a)
 {
 	struct epollsets *r = find(l, a->app);
 
-	if (r)
+	if (r && a->epollset.is_trial)
+		complain(l, a, epollset_begin_trial(r->group, a->worker));
+	else if (r)
 		complain(l, a, epollset_join(r->group, a->worker, width_of(l, a->app)));
 }
 

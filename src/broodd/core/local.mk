@@ -27,6 +27,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/death.h \
 	src/broodd/core/life/evidence.c \
 	src/broodd/core/life/evidence.h \
+	src/broodd/core/life/gatecheck.c \
+	src/broodd/core/life/gatecheck.h \
 	src/broodd/core/life/health.c \
 	src/broodd/core/life/health.h \
 	src/broodd/core/life/leave.c \

@@ -36,7 +36,7 @@ PINNED(enum rollout_state, ROLLOUT_NONE == 0 && ROLLOUT_WAITING == 1 && ROLLOUT_
                                ROLLOUT_STATE_MAX == 5);
 PINNED(enum probe_kind, PROBE_NONE == 0 && PROBE_ACCEPT == 1 && PROBE_HTTP == 2 &&
                             PROBE_HEALTH == 3 && PROBE_READY == 4 && PROBE_SHARED == 5 &&
-                            PROBE_KIND_MAX == 6);
+                            PROBE_COMPARE == 6 && PROBE_KIND_MAX == 7);
 PINNED(enum shutdown_mode, SHUTDOWN_NONE == 0 && SHUTDOWN_GRACEFUL == 1 && SHUTDOWN_NO_DELAY == 2 &&
                                SHUTDOWN_QUICK == 3 && SHUTDOWN_NOW == 4 && SHUTDOWN_MODE_MAX == 5);
 PINNED(enum op_kind, OP_START == 0 && OP_STOP == 1 && OP_RESTART == 2 && OP_RELOAD == 3 &&

@@ -48,7 +48,7 @@ int conns_open(int fd);
  * count_silent is true and its client still has it open. */
 int conns_calling(int fd, bool count_silent);
 
-/* Finds the inode of the server's end of fd, a TCP connection within this machine. It is 0 until a process
+/* Finds the inode of the server's end of fd, a TCP or UNIX connection within this machine. It is 0 until a process
  * has accepted the connection. Returns false if that end cannot be found. */
 bool conns_peer_inode(int fd, ino_t *ret);
 

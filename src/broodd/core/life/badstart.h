@@ -5,12 +5,16 @@
 #ifndef BROOD_CORE_BADSTART_H
 #define BROOD_CORE_BADSTART_H
 
+#include <stdbool.h>
+
 struct event;
 struct worker;
 
 /* An attempt of the readiness check has failed with this HTTP status, or 0 if there was no response.
  * This may fail the worker. */
 void badstart_on_attempt(struct worker *w, int status);
+/* Returns true if those attempts have been getting status 500 for long enough to give up. */
+bool badstart_keeps_erring(const struct worker *w);
 /* Begins to sample the children of a starting worker, by its timer `life`. */
 void badstart_watch(struct worker *w);
 void badstart_on_timer(struct worker *w);

@@ -2,6 +2,8 @@
  * health: the periodic health checks of the key `probe`. They run whether or not the worker is
  * stalled, and load neither cancels nor fails one: time in a moving queue does not count, and a check
  * that was moved to another worker is repeated.
+ *
+ * On a shared socket, each worker's timer still sends a check, but it counts for the worker that accepts it.
  */
 #ifndef BROOD_CORE_HEALTH_H
 #define BROOD_CORE_HEALTH_H
@@ -15,8 +17,9 @@ struct worker;
 
 /* Has a new master repeat the check that was under way. */
 void health_resume(struct worker *w);
-/* Returns when the check that is under way times out. Progress postpones that. */
-uint64_t health_deadline_us(const struct worker *w);
+/* Returns when the check that is under way times out. Progress postpones that. On a shared socket, w is
+ * the worker that has accepted it, and sent_us is when; otherwise sent_us is 0. */
+uint64_t health_deadline_us(const struct worker *w, uint64_t sent_us);
 /* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
 bool health_holds_queue(const struct worker *w);
 

@@ -46,6 +46,8 @@ void worker_want_replacement(
 
 /* Has the master test the worker. PROBE_NONE ends the test that is under way. */
 void worker_probe(struct worker *w, enum probe_kind kind);
+/* During the last step of the gate (gatecheck.h), lets a worker with an epoll set accept from its own socket. */
+void worker_join_for_check(struct worker *w);
 /* Tells the worker whether it leads. */
 void worker_tell_leader(struct worker *w, bool leads);
 /* Lets the listen() of a worker return that has asked for permission (EVENT_ASKED). */

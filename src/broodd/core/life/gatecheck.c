@@ -1,0 +1,222 @@
+/*
+ * Compares a new worker that fails its HTTP check with an old one, and warns about checks that prove little.
+ */
+#include "broodd/core/life/gatecheck.h"
+
+#include <string.h>
+
+#include "broodd/core/life/badstart.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/life/readiness.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/life/worker.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+
+#define TIMEOUTS_MAX 3 /* one to reach a worker, one for its response, and one to spare */
+
+bool
+gatecheck_is_on_unix(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	if (g->conf->listen_len > 0)
+		return g->plan.has_unix_socket && !g->plan.addressable;
+	return w->shown.at.len == 1 && addresses_contain(&w->shown.at, ADDRESS_UNIX);
+}
+
+/* Without steering or `listen`, older versions started an app on a UNIX socket without checking it. */
+bool
+gatecheck_is_strict(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return g->conf->ready != READY_AUTO && !g->conf->ready_assumed &&
+	       !(g->conf->ready == READY_HTTP && g->plan.lacks_steering &&
+	           g->conf->listen_len == 0 && gatecheck_is_on_unix(w));
+}
+
+bool
+gatecheck_compares(const struct worker *w)
+{
+	return w->startup.check_step == CHECK_RUNNING && !gatecheck_is_strict(w);
+}
+
+const struct worker *
+gatecheck_find_old(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	if (!requirement_is_for_rollout(w) || a->ops->step.undoes)
+		return NULL;
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *old = a->slots[(w->slot->index + i) % a->slots_len]->current;
+
+		if (worker_serves(old) && old->generation != w->generation)
+			return old;
+	}
+	return NULL;
+}
+
+static bool
+is_needed(const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	/* The other values of `ready` name the only evidence that the user wants. */
+	if (conf->ready == READY_AUTO)
+		return conf->probe_path && gatecheck_find_old(w);
+	if (conf->ready != READY_HTTP || (w->shown.signs & SIGN(READY_BY_HTTP)) ||
+	    w->startup.untestable)
+		return false;
+	return gatecheck_is_strict(w) ? w->has_epollset : gatecheck_find_old(w) != NULL;
+}
+
+static void
+ask(struct worker *w, enum probe_kind kind)
+{
+	w->startup.asked_us = w->app->core->now_us;
+	worker_probe(w, kind);
+}
+
+bool
+gatecheck_begin(struct worker *w)
+{
+	if (w->startup.check_step != CHECK_NOT_BEGUN || !is_needed(w))
+		return false;
+	w->startup.check_step = CHECK_RUNNING;
+	timer_drop(&w->app->core->timers, &w->check);
+	worker_join_for_check(w);
+	ask(w, PROBE_HTTP);
+	return true;
+}
+
+/* --- warnings -------------------------------------------------------------------------------- */
+
+bool
+gatecheck_review_addresses(struct worker *w)
+{
+	struct generation *g = w->generation;
+	bool is_ambiguous = (g->conf->ready == READY_HTTP || g->conf->probe_path) &&
+	                    g->conf->listen_len == 0 && w->shown.at.len > 1;
+
+	if (is_ambiguous && !g->told_ambiguous)
+		note_app(w->app, NOTE_CHECK_DOUBTFUL, true,
+		    "warning: it listens at several addresses, so the health check may not reach "
+		    "its pages; name the right one with `listen`");
+	g->told_ambiguous |= is_ambiguous;
+	return is_ambiguous;
+}
+
+static void
+review_pass(struct worker *w, int status)
+{
+	struct generation *g = w->generation;
+	const struct conf_app *conf = g->conf;
+
+	w->serving.has_ever_passed =
+	    conf->probe_path &&
+	    (!conf->ready_path || strcmp(conf->ready_path, conf->probe_path) == 0);
+	if (status / 100 != 3 || g->told_redirect)
+		return;
+	g->told_redirect = true;
+	note_app(w->app, NOTE_CHECK_DOUBTFUL, true,
+	    "warning: the health check passed with a redirect (%d), which does not show that its "
+	    "pages work; check a path that answers 200",
+	    status);
+}
+
+/* --- the comparison -------------------------------------------------------------------------- */
+
+void
+gatecheck_on_result(struct worker *w, const struct event *ev)
+{
+	struct worker_startup *up = &w->startup;
+	bool is_running = up->check_step == CHECK_RUNNING;
+
+	if (ev->probed.kind == PROBE_COMPARE) {
+		up->old_result = ev->probed.ok       ? OLD_PASSES
+		                 : ev->probed.status ? OLD_FAILS
+		                                     : OLD_SILENT;
+		ask(w, PROBE_HTTP);
+	} else if (!ev->probed.again) {
+		if (ev->probed.ok)
+			review_pass(w, ev->probed.status);
+		else if (is_running && !gatecheck_review_addresses(w))
+			note_app(w->app, NOTE_CHECK_DOUBTFUL, true,
+			    "warning: continuing without the health check of %s.%u: %s",
+			    w->app->name, w->slot->index, ev->probed.what);
+		if (is_running)
+			up->check_step = CHECK_OVER;
+	} else if (!ev->probed.is_pending &&
+	           (is_running || w->shown.listens || ev->probed.status != 0)) {
+		up->check_status = ev->probed.status;
+		up->failing_us = up->failing_us != 0 ? up->failing_us : w->app->core->now_us;
+	}
+}
+
+/* Returns why the failure is no reason to refuse the worker, or NULL. A busy old worker may not respond in time,
+ * but its periodic checks allow for that. */
+static const char *
+find_excuse(const struct worker *w)
+{
+	const struct worker *old = gatecheck_find_old(w);
+	const struct worker_startup *up = &w->startup;
+
+	if (up->check_status == 429 || (up->check_status >= 502 && up->check_status <= 504))
+		return w->generation->conf->ready == READY_AUTO
+		           ? "to wait until it passes, set `ready = http:`"
+		           : "it may be waiting for something";
+	if (!old)
+		return "no old worker is serving";
+	if (up->old_result == OLD_FAILS ||
+	    (up->old_result == OLD_SILENT && !old->serving.has_passed))
+		return "the old worker does not pass it either";
+	return NULL;
+}
+
+static bool
+is_out_of_time(const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+	uint64_t now_us = w->app->core->now_us;
+
+	return now_us >=
+	           w->startup.failing_us + conf->probe_failures * conf->probe_interval_ms * 1000 &&
+	       (badstart_keeps_erring(w) || now_us >= w->start_us + ready_service_ms(conf) * 1000);
+}
+
+void
+gatecheck_advance(struct worker *w)
+{
+	struct worker_startup *up = &w->startup;
+	char text[ACTION_TEXT_MAX];
+	const char *excuse;
+
+	if (!gatecheck_compares(w))
+		return;
+	/* A master that is short of descriptors or memory keeps trying, and reports nothing. */
+	if ((up->failing_us == 0 || w->probe_kind == PROBE_COMPARE) &&
+	    w->app->core->now_us >
+	        up->asked_us + TIMEOUTS_MAX * w->generation->conf->probe_timeout_ms * 1000)
+		gatecheck_on_result(w,
+		    &(struct event){.probed = {.kind = w->probe_kind, .what = "it could not run"}});
+	if (up->check_step == CHECK_OVER || up->failing_us == 0)
+		return;
+	excuse = find_excuse(w);
+	if (excuse) {
+		note_app(w->app, NOTE_CHECK_DOUBTFUL, true,
+		    "warning: continuing although %s.%u fails its health check (%s); %s",
+		    w->app->name, w->slot->index, up->probe_error, excuse);
+		up->check_step = CHECK_OVER;
+	} else if (up->old_result == OLD_NOT_ASKED) {
+		if (w->probe_kind != PROBE_COMPARE)
+			ask(w, PROBE_COMPARE);
+	} else if (is_out_of_time(w)) {
+		text_format(text,
+		    "not ready: it fails the health check that the old worker passes: %s (to deploy "
+		    "anyway, set ready = listening)",
+		    up->probe_error);
+		ready_fail(w, CAUSE_READY_TIMEOUT, text);
+	}
+}

@@ -1,0 +1,41 @@
+/*
+ * gatecheck: the last step of the gate, for a worker that would be ready but has not passed its HTTP check.
+ *
+ *   ready           which worker                     if the check fails
+ *   --------------  -------------------------------  ------------------------------------------------
+ *   auto            a rollout's, with probe = http:  it is compared with an old worker
+ *   http:, lenient  a rollout's, at ready_timeout    the same
+ *   http:           one with an epoll set            it fails at ready_timeout, like any other worker
+ *
+ * The comparison refuses a release only if an old worker passes the check, and only once periodic checks would
+ * have given up too. Otherwise the rollout continues with a warning, because the new worker may be waiting for the
+ * old one's lock, or both for a database. A rollback is never held up.
+ */
+#ifndef BROOD_CORE_GATECHECK_H
+#define BROOD_CORE_GATECHECK_H
+
+#include <stdbool.h>
+
+struct event;
+struct worker;
+
+/* Returns true if `ready` or `probe` sends the worker's HTTP check to a UNIX socket. */
+bool gatecheck_is_on_unix(const struct worker *w);
+/* Returns true if the check has to pass, whatever the old workers do. */
+bool gatecheck_is_strict(const struct worker *w);
+/* Returns true if the step is under way, and ends with a comparison. */
+bool gatecheck_compares(const struct worker *w);
+/* Returns the old worker that w is compared with, or NULL. */
+const struct worker *gatecheck_find_old(const struct worker *w);
+
+/* Begins the step, if the worker needs it and has not had it. Returns true if it has begun. */
+bool gatecheck_begin(struct worker *w);
+/* EVENT_PROBED with PROBE_HTTP or PROBE_COMPARE, for a starting worker. Records the result. */
+void gatecheck_on_result(struct worker *w, const struct event *ev);
+/* While gatecheck_compares(): continues the comparison, and may end the step or fail the worker. */
+void gatecheck_advance(struct worker *w);
+/* Warns, once for each generation, if the worker's HTTP check may be going to the wrong address. Returns true if
+ * it may. */
+bool gatecheck_review_addresses(struct worker *w);
+
+#endif

@@ -1,0 +1,170 @@
+# An HTTP check runs on every kind of socket, and a rollout waits for it.
+
+load ../lib/common
+load ../lib/state
+
+setup() {
+	common_setup
+	need curl jq python3
+	cat > server.py << 'END'
+import contextlib, os, socket, sys, time
+where, *ways = sys.argv[1:]
+release = open("release").read().strip()
+if "control" in ways:
+    name = f"control{os.environ['BROOD_SLOT']}"
+    control = socket.create_server(name, family=socket.AF_UNIX)
+    time.sleep(0.5)
+    control.setblocking(False)
+    with contextlib.suppress(BlockingIOError):
+        control.accept()
+        open("disturbed", "w").close()
+if "metrics" in ways:
+    metrics = socket.create_server(("127.0.0.1", int(open("metrics").read())))
+if where.isdigit():
+    listener = socket.create_server(("127.0.0.1", int(where)))
+else:
+    with contextlib.suppress(OSError):
+        os.unlink(where)
+    listener = socket.create_server(where, family=socket.AF_UNIX)
+if "deferred" in ways:
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 600)
+while True:
+    with listener.accept()[0] as client, client.makefile("rb") as request, contextlib.suppress(OSError):
+        head = b"".join(iter(lambda: request.readline().strip(), b""))
+        if head.startswith(b"GET /"):
+            is_sick = os.path.exists("outage") or os.path.exists(f"sick{os.getpid()}")
+            status = "500" if is_sick else release if release.isdigit() else "200"
+            open("requests", "ab").write(head + b"\n")
+            client.sendall(f"HTTP/1.0 {status} X\r\n\r\n{release}".encode())
+END
+	echo old > release
+}
+
+# start_web ADDRESS [KEY...]: ADDRESS is a port or a path, and the server's other arguments may follow it.
+start_web() {
+	WHERE=${1%% *}
+	KEYS=('[app:web]' "command = python3 server.py $1" "directory = $T" 'workers = 2' 'stop_timeout = 1s'
+		'max_generations = 4' 'probe_timeout = 1m' "${@:2}")
+	write_conf < <(printf '%s\n' "${KEYS[@]}")
+	start_master
+	retry_until 60 answer_is old
+}
+
+answer_is() {
+	local url=("http://127.0.0.1:$WHERE/")
+
+	[[ $WHERE != /* ]] || url=(--unix-socket "$WHERE" http://web/)
+	for _ in {1..6}; do
+		[ "$(curl -s --max-time 60 "${url[@]}")" = "$1" ] || return 1
+	done
+}
+
+# guards_deploys ADDRESS [KEY...]: only the bad release gets a short timeout.
+guards_deploys() {
+	start_web "$1" 'probe = http:/' 'probe_interval = 1s' 'probe_failures = 2' "${@:2}"
+	echo 500 > release
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready_timeout = 4s')
+	run -1 ctl reload web
+	[[ $output == *"not ready"*"500 X"* ]]
+	retry_until 60 answer_is old
+	echo new > release
+	write_conf < <(printf '%s\n' "${KEYS[@]}")
+	run -0 ctl reload web
+	[[ $output != *"health check"* ]]
+	retry_until 60 answer_is new
+	stop_master
+}
+
+@test "a probe stops a release that answers 500" {
+	guards_deploys "$PORT"
+}
+
+@test "it does so without steering, for a server that defers accept()" {
+	export BROOD_STEER_SWAP=no
+	guards_deploys "$PORT deferred"
+}
+
+@test "it does so on a UNIX socket" {
+	guards_deploys "$T/web.sock"
+	grep -q 'Host: localhost' requests
+}
+
+@test "a readiness check does so on the UNIX socket of listen" {
+	guards_deploys "$T/web.sock" "listen = unix:$T/web.sock" 'ready = http:/'
+}
+
+@test "an outage, a 503 and a redirect draw warnings" {
+	start_web "$PORT" 'probe = http:/' 'probe_interval = 1h'
+	echo 503 > release
+	run -0 ctl reload web
+	[[ $output == *"warning: continuing although web.0 fails its health check (503 X)"* ]]
+	echo 302 > release
+	run -0 ctl reload web
+	[ "$(grep -c 'warning: .*redirect (302)' <<< "$output")" = 1 ]
+	touch outage
+	run -0 ctl reload web
+	[[ $output == *"the old worker does not pass it either"* ]]
+	stop_master
+}
+
+@test "each rollout warns if several addresses could be meant" {
+	main=$PORT
+	free_port
+	echo "$PORT" > metrics
+	export BROOD_STEER_SWAP=no
+	start_web "$main metrics" 'probe = http:/' 'probe_interval = 100ms'
+	run -0 ctl reload web
+	[ "$(grep -c "warning: .*\`listen\`" <<< "$output")" = 1 ]
+	retry_until 60 logged 'health check skipped'
+	[[ $(ctl status web) == *"health check is being skipped"*listen* ]]
+	[[ $(ctl why web) == *"health check is being skipped"* ]]
+	stop_master
+}
+
+@test "a control socket that opens before the port gets no check" {
+	start_web "$PORT control" 'ready = http:/'
+	[ ! -e disturbed ]
+	stop_master
+}
+
+@test "on a shared socket, a periodic check replaces only the worker that fails it" {
+	start_web "$T/web.sock" 'probe = http:/' 'probe_interval = 100ms'
+	retry_until 60 is_monitored
+	well=$(slot_pid 0) sick=$(slot_pid 1)
+	touch "sick$sick"
+	retry_until 60 ended "$sick"
+	log_has 'web.1.*health check / failed \(3 of 3\): 500 X'
+	[ "$(slot_pid 0)" = "$well" ]
+	stop_master
+}
+
+@test "there, a check that has never passed is only shown" {
+	touch outage
+	start_web "$T/web.sock" 'probe = http:/' 'probe_interval = 100ms'
+	retry_until 60 awk '/User-Agent: brood/ { n++ } END { exit n < 20 }' requests
+	[[ $(ctl why web) == *"has never passed it"* ]]
+	run ! logged 'health check / failed'
+	stop_master
+}
+
+@test "a libbrood worker is checked like any other" {
+	hello() {
+		write_conf < <(printf '%s\n' '[app:web]' "command = $top_builddir/brood-hello" 'workers = 2' \
+			"listen = 127.0.0.1:$PORT" 'probe_interval = 1s' 'probe_failures = 2' 'max_generations = 4' "$@")
+	}
+	for steering in "${BROOD_STEER_SWAP:-}" no; do
+		BROOD_STEER_SWAP=$steering
+		[ -z "$steering" ] || export BROOD_STEER_SWAP
+		hello 'ready = http:/' 'probe = http:/'
+		start_master
+		for key in ready probe; do
+			hello "$key = http:/missing" 'ready_timeout = 3s'
+			run -1 ctl reload web
+			[[ $output == *"not ready"*"404"* ]]
+		done
+		hello 'probe = http:/'
+		run -0 ctl reload web
+		[[ $output != *warning* ]]
+		stop_master
+	done
+}

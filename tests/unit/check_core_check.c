@@ -1,0 +1,266 @@
+/*
+ * HTTP checks: the last step of the gate, and periodic checks on a shared socket.
+ */
+#include "core_support.h"
+
+enum { OLD = 1, NEW = 2 };
+
+static const struct worker *
+worker(worker_id id)
+{
+	return core_find_worker(core, id);
+}
+
+static void
+setup(void)
+{
+	core_support_setup();
+	conf.ready_timeout_ms = 60000;
+	conf.ready_timeout_unset = true;
+	conf.handover = HANDOVER_BESIDE;
+	conf.probe_path = (char *)"/up";
+	conf.probe_interval_ms = 10000;
+	conf.probe_timeout_ms = 5000;
+	conf.probe_failures = 3;
+}
+
+static void
+listens(worker_id id, const char *address)
+{
+	take(&(struct event){.kind = EVENT_LISTENS, .worker = id, .listens.address = address});
+	gets_ready(id, READY_BY_LISTENING);
+}
+
+static void
+report(worker_id id, enum probe_kind kind, int status)
+{
+	bool ok = status >= 200 && status < 400;
+
+	take(&(struct event){.kind = EVENT_PROBED,
+	    .worker = id,
+	    .probed = {.kind = kind,
+	        .ok = ok,
+	        .again = !ok && kind == PROBE_HTTP,
+	        .status = status,
+	        .what = "a response"}});
+}
+
+static struct core_target
+target(unsigned flags, unsigned workers)
+{
+	struct socket_plan plan = plan_for(NODE | flags);
+
+	plan.lacks_steering = !plan.addressable;
+	return (struct core_target){.workers = workers, .plan = plan, .same_ports = true};
+}
+
+/* Starts OLD, and a rollout whose worker NEW is listening. */
+static void
+roll_out(unsigned flags, const char *address)
+{
+	configure_as(target(flags, 1), 0, 1);
+	spawned(OLD);
+	listens(OLD, address);
+	if (conf.ready == READY_HTTP)
+		report(OLD, PROBE_HTTP, 200);
+	ck_assert_int_eq(worker(OLD)->state, WORKER_READY);
+	configure_as(target(flags, 1), 1, 2);
+	spawned(NEW);
+	listens(NEW, address);
+	ck_assert_int_eq(worker(NEW)->state, WORKER_STARTING);
+	ck_assert_int_eq(worker(NEW)->probe_kind, PROBE_HTTP);
+}
+
+/* NEW responds once a second, and OLD when it is asked. Returns the seconds until the gate has decided. */
+static unsigned
+keep_responding(int status, int old_status)
+{
+	unsigned seconds = 0;
+
+	for (;; seconds++) {
+		ck_assert_uint_lt(seconds, 200);
+		report(NEW, PROBE_HTTP, status);
+		if (worker(NEW)->probe_kind == PROBE_COMPARE)
+			report(NEW, PROBE_COMPARE, old_status);
+		if (worker(NEW)->state != WORKER_STARTING)
+			return seconds;
+		later(SEC);
+		if (worker(NEW)->probe_kind == PROBE_COMPARE)
+			report(NEW, PROBE_COMPARE, old_status);
+		if (worker(NEW)->state != WORKER_STARTING)
+			return seconds + 1;
+	}
+}
+
+static void
+assert_verdict(bool is_refused)
+{
+	ck_assert_int_eq(worker(NEW)->state == WORKER_READY, !is_refused);
+	ck_assert_int_eq(worker(OLD)->state == WORKER_READY, is_refused);
+}
+
+/* Status 0 is no response. */
+static const struct {
+	int status, old_status;
+	unsigned seconds;
+	bool is_refused, warns;
+} verdicts[] = {
+    {200, 200, 0, false, false},
+    {302, 200, 0, false, true},
+    {500, 200, 30, true, false},
+    {404, 200, 60, true, false},
+    {0, 200, 60, true, false},
+    {500, 500, 0, false, true},
+    {500, 0, 0, false, true},
+    {429, 200, 0, false, true},
+    {502, 200, 0, false, true},
+    {503, 200, 0, false, true},
+    {504, 200, 0, false, true},
+};
+
+START_TEST(a_probe_refuses_only_what_the_old_worker_passes)
+{
+	roll_out(STEERED, "tcp:*:80");
+	ck_assert_uint_eq(
+	    keep_responding(verdicts[_i].status, verdicts[_i].old_status), verdicts[_i].seconds);
+	ck_assert_int_eq(has_note(NOTE_CHECK_DOUBTFUL), verdicts[_i].warns);
+	assert_verdict(verdicts[_i].is_refused);
+}
+END_TEST
+
+START_TEST(a_short_ready_timeout_does_not_hasten_the_refusal)
+{
+	conf.ready_timeout_ms = 2000;
+	conf.ready_timeout_unset = false;
+	roll_out(STEERED, "tcp:*:80");
+	ck_assert_uint_eq(keep_responding(500, 200), 30);
+	assert_verdict(true);
+	ck_assert_ptr_nonnull(strstr(worker(NEW)->reason, "ready = listening"));
+}
+END_TEST
+
+START_TEST(a_busy_old_worker_is_judged_by_its_periodic_check)
+{
+	roll_out(STEERED, "tcp:*:80");
+	later(10 * SEC);
+	report(OLD, PROBE_HEALTH, 200);
+	ck_assert_uint_eq(keep_responding(500, 0), 30);
+	assert_verdict(true);
+}
+END_TEST
+
+START_TEST(a_worker_that_no_check_reaches_draws_a_warning)
+{
+	roll_out(0, "tcp:*:80");
+	take(&(struct event){.kind = EVENT_PROBED,
+	    .worker = NEW,
+	    .probed = {.kind = PROBE_HTTP, .unknown = true, .what = "no check reached it"}});
+	ck_assert(has_note(NOTE_CHECK_DOUBTFUL));
+	assert_verdict(false);
+}
+END_TEST
+
+/* Bit 0: the old worker fails too. Bit 1: the check is lenient because of its socket. */
+START_TEST(a_lenient_readiness_check_refuses_what_a_probe_would)
+{
+	bool is_outage = _i & 1, is_unix = _i & 2;
+
+	conf.ready = READY_HTTP;
+	conf.ready_path = conf.probe_path;
+	conf.ready_assumed = !is_unix;
+	conf.ready_timeout_ms = 3000;
+	roll_out(is_unix ? 0 : STEERED, is_unix ? ADDRESS_UNIX : "tcp:*:80");
+	ck_assert_uint_eq(keep_responding(500, is_outage ? 500 : 200), is_outage ? 3
+	                                                               : is_unix ? 30
+	                                                                         : 60);
+	assert_verdict(!is_outage);
+}
+END_TEST
+
+START_TEST(a_second_address_draws_one_warning)
+{
+	configure_as(target(STEERED, 1), 0, 1);
+	spawned(OLD);
+	listens(OLD, "tcp:*:9464");
+	ck_assert(!has_note(NOTE_CHECK_DOUBTFUL));
+	take(&(struct event){.kind = EVENT_LISTENS, .worker = OLD, .listens.address = "tcp:*:80"});
+	ck_assert(has_note(NOTE_CHECK_DOUBTFUL));
+	take(&(struct event){.kind = EVENT_LISTENS, .worker = OLD, .listens.address = "tcp:*:81"});
+	ck_assert(!has_note(NOTE_CHECK_DOUBTFUL));
+}
+END_TEST
+
+/* --- periodic checks on a shared socket ------------------------------------------------------ */
+
+static void
+start_two(void)
+{
+	configure_as(target(0, 2), 0, 1);
+	for (worker_id id = 1; id <= 2; id++) {
+		spawned(id);
+		listens(id, "tcp:*:80");
+	}
+}
+
+/* The checks of both workers are due, and the second worker accepts them. */
+static void
+second_accepts_both(bool ok)
+{
+	later(10 * SEC);
+	for (worker_id id = 1; id <= 2; id++) {
+		ck_assert(worker(id)->serving.is_checking);
+		take(&(struct event){.kind = EVENT_PROBED,
+		    .worker = id,
+		    .probed = {.kind = PROBE_HEALTH,
+		        .ok = ok,
+		        .is_shared = true,
+		        .acceptor = 2,
+		        .what = "a response"}});
+	}
+}
+
+START_TEST(a_check_counts_for_its_acceptor_once_per_interval)
+{
+	start_two();
+	second_accepts_both(true);
+	for (unsigned failures = 1; failures <= 3; failures++) {
+		ck_assert_int_eq(worker(2)->replace_cause, CAUSE_NONE);
+		second_accepts_both(false);
+		ck_assert_uint_eq(worker(2)->serving.probe_failures, failures);
+	}
+	ck_assert_int_eq(worker(2)->replace_cause, CAUSE_PROBE);
+	ck_assert_uint_eq(worker(1)->serving.probe_failures, 0);
+}
+END_TEST
+
+START_TEST(failures_are_only_shown_until_a_check_has_passed)
+{
+	start_two();
+	for (int i = 0; i < 5; i++)
+		second_accepts_both(false);
+	ck_assert_uint_eq(worker(2)->serving.probe_failures, 0);
+	ck_assert_ptr_nonnull(strstr(worker(2)->serving.skip_reason, "never passed"));
+	second_accepts_both(true);
+	ck_assert_str_eq(worker(2)->serving.skip_reason, "");
+}
+END_TEST
+
+static void
+add_tests(TCase *tc)
+{
+	tcase_add_loop_test(tc, a_probe_refuses_only_what_the_old_worker_passes, 0,
+	    sizeof(verdicts) / sizeof(*verdicts));
+	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
+	tcase_add_test(tc, a_busy_old_worker_is_judged_by_its_periodic_check);
+	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
+	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 4);
+	tcase_add_test(tc, a_second_address_draws_one_warning);
+	tcase_add_test(tc, a_check_counts_for_its_acceptor_once_per_interval);
+	tcase_add_test(tc, failures_are_only_shown_until_a_check_has_passed);
+}
+
+int
+main(void)
+{
+	return run_suite("core check", setup, teardown, add_tests);
+}
