@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "action_rules.h"
+#include "checks.h"
 #include "clients.h"
 #include "gate.h"
 #include "listeners.h"
@@ -293,6 +294,10 @@ on_probe(struct sim *s, const struct action *a)
 		return;
 	if (p->launch->is_shared) {
 		shared_on_probe(s, (int)(p - s->procs), a->probe.kind);
+		return;
+	}
+	if (p->launch->status != 0) {
+		checks_on_probe(s, (int)(p - s->procs), a->probe.kind);
 		return;
 	}
 	if (p->launch->script) {
@@ -588,6 +593,7 @@ perform_action(struct sim *s, const struct action *a)
 	say(s, "    %-10s %s.%d gen %u pid %d w%u %s", action_kind_to_string(a->kind), a->app,
 	    a->slot, a->generation, (int)a->pid, a->worker, a->text);
 	s->cov->actions[a->kind]++;
+	checks_judge_action(s, a);
 	switch (a->kind) {
 	case ACTION_SPAWN:
 		on_spawn(s, a);

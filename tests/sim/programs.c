@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "checks.h"
 #include "listeners.h"
 #include "sharedsocket.h"
 
@@ -171,6 +172,10 @@ plan_life(struct sim *s, int i)
 
 	if (p->launch->is_shared) {
 		shared_plan_life(s, i);
+		return;
+	}
+	if (p->launch->status != 0) {
+		checks_plan_life(s, i);
 		return;
 	}
 	if (p->launch->script) {

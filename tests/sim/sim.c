@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checks.h"
 #include "clients.h"
 #include "comeback.h"
 #include "latefailure.h"
@@ -185,6 +186,16 @@ live_with_own_ports(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_check(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a health check begins");
+	live_with_health_check(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -198,6 +209,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_overwrite(seed, cov, log);
 	if (!what && seed % 20 == 6)
 		return live_with_shared_socket(seed, cov, log);
+	if (!what && seed % 20 == 9)
+		return live_with_check(seed, cov, log);
 	if (!what && seed % 5 == 3)
 		return live_with_own_ports(seed, cov, log);
 	if (what || seed % 10 != 1)

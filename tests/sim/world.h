@@ -68,6 +68,7 @@ struct launch {
 	bool notifies; /* it sends READY=1 when it listens */
 	bool binds_late; /* it listens after loading its app, and not before */
 	uint64_t loads_us;
+	int status; /* with which a server of checks.c answers; 0 = it is none */
 	const struct script *script; /* listeners.c, which also uses `notifies`; or NULL */
 	struct conf_app conf;
 };
@@ -360,7 +361,7 @@ struct sim {
 	unsigned extra_workers;
 	struct {
 		const struct launch *serving, *offered; /* NULL: no reload is waiting */
-	} shared; /* sharedsocket.c */
+	} shared, checks; /* sharedsocket.c and checks.c */
 	struct {
 		unsigned setup;
 		bool has_defaults; /* so the outcome of each reload is known */

@@ -1,0 +1,140 @@
+/*
+ * The rule: a rollout never ends a worker that passes the check for one that answers it with 500. It applies with
+ * ready = auto and not to a rollback, so these runs have no others.
+ */
+#include "checks.h"
+
+#include "configs.h"
+#include "releases.h"
+#include "step.h"
+#include "timeline.h"
+
+#define RELOADS    3
+#define PASSES     200
+#define FAILS      500
+#define LISTENS_US (100 * MS)
+#define ACCEPTS_US (150 * MS)
+#define TIMEOUT_MS 20000
+
+void
+checks_plan_life(struct sim *s, int i)
+{
+	const struct proc *p = &s->procs[i];
+	struct event ev = event_of(EVENT_LISTENS, p->worker);
+
+	ev.listens.address = p->launch->address;
+	if (p->launch->conf.listen_len == 0)
+		plan(s, LISTENS_US, &ev, i);
+	ev = event_of(EVENT_READY, p->worker);
+	ev.ready.by = READY_BY_NOTIFY;
+	if (p->launch->notifies)
+		plan(s, LISTENS_US + MS, &ev, i);
+}
+
+/* Every check reaches the worker. PROBE_HTTP is tried again once a second, until after ready_timeout. */
+void
+checks_on_probe(struct sim *s, int i, enum probe_kind kind)
+{
+	const struct proc *p = &s->procs[i];
+	struct event ev = event_of(EVENT_PROBED, p->worker);
+	uint64_t in_us = p->born_at + ACCEPTS_US > s->now ? p->born_at + ACCEPTS_US - s->now : MS;
+	bool fails = p->launch->status == FAILS && (kind == PROBE_HTTP || kind == PROBE_HEALTH);
+
+	ev.probed.kind = kind;
+	ev.probed.ok = !fails;
+	ev.probed.again = fails && kind == PROBE_HTTP;
+	ev.probed.status = fails ? FAILS : 0;
+	ev.probed.what = fails ? "500 Internal Server Error" : "200 OK";
+	for (unsigned k = 0; k < (ev.probed.again ? 2 * TIMEOUT_MS / 1000 : 1); k++)
+		plan(s, in_us + k * SEC, &ev, i);
+}
+
+/* A worker on standby has not been ended yet: it gets its slot back if the rollout fails. */
+static bool
+ends_worker(const struct action *a)
+{
+	return a->kind == ACTION_SIGNAL || a->kind == ACTION_DRAIN ||
+	       (a->kind == ACTION_WATCH && a->watch.kind != WATCH_NONE);
+}
+
+void
+checks_judge_action(struct sim *s, const struct action *a)
+{
+	const struct launch *l = s->checks.offered;
+	const struct worker *w = l ? core_find_worker(s->core, a->worker) : NULL;
+
+	if (w && ends_worker(a) && l->status == FAILS && w->generation->launch == s->checks.serving)
+		wrong(s, "a rollout ends a worker that passes the check for one that answers 500");
+	if (!l || a->kind != ACTION_REPLY)
+		return;
+	s->checks.offered = NULL;
+	if (a->reply.code == REPLY_DONE)
+		s->checks.serving = l;
+	if (a->reply.code == REPLY_DONE && l->status == FAILS)
+		wrong(s, "a rollout succeeds although its release answers the check with 500");
+	if (a->reply.code != REPLY_DONE && l->status == PASSES)
+		wrong(s, "a release is refused that passes its check");
+}
+
+/* `kind` selects the socket and the settings, which all releases of one run have in common. */
+static struct launch *
+fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
+{
+	struct launch *l;
+	struct conf_app *c;
+
+	choose_code(s);
+	while ((l = fill_server(s, t, 0))->node || l->adhoc)
+		l->live = false;
+	c = &l->conf;
+	l->status = status;
+	l->intact = true;
+	l->address = "tcp:*:80";
+	l->notifies = kind & 1;
+	c->listen_len = (kind & 2) != 0;
+	c->ready_timeout_unset = kind & 4;
+	c->ready_timeout_ms = TIMEOUT_MS;
+	c->ready = READY_AUTO;
+	c->ready_assumed = false;
+	c->probe_path = (char *)"/healthz";
+	c->probe_argv = NULL;
+	c->compat = COMPAT_NONE;
+	c->sockets = SOCKETS_OWN;
+	c->watchdog_ms = c->max_unavailable = 0;
+	c->max_surge = 1;
+	t->same_ports = true;
+	t->plan = socket_plan_resolve(
+	    c, &(struct socket_context){.take = TAKE_FDS, .can_steer = s->steered[0]});
+	t->plan.intercepted = t->plan.picks_addresses = true;
+	t->plan.lacks_steering = !s->steered[0];
+	return l;
+}
+
+void
+live_with_health_check(struct sim *s)
+{
+	struct core_target first;
+	struct event start = {.kind = EVENT_CONFIGURE, .configure = {.targets = &first, .len = 1}};
+	unsigned kind = rnd(s, 8);
+
+	s->calm = s->is_quiet = true;
+	s->apps = 1;
+	s->steered[0] = chance(s, 65);
+	s->proves = chance(s, 50);
+	s->checks.serving = fill_release(s, &first, kind, PASSES);
+	start.request = next_request(s);
+	step(s, &start);
+	run_until(s, s->now + 15 * SEC);
+	for (unsigned i = 0; i < RELOADS && !s->wrong; i++) {
+		struct event reload = {.kind = EVENT_RELOAD, .app = s->names[0]};
+
+		s->checks.offered =
+		    fill_release(s, &reload.target, kind, chance(s, 60) ? FAILS : PASSES);
+		reload.target.workers = first.workers;
+		reload.request = next_request(s);
+		step(s, &reload);
+		run_until(s, s->now + 60 * SEC);
+		if (s->checks.offered)
+			wrong(s, "a reload with a health check does not end");
+	}
+}

@@ -1,0 +1,18 @@
+/*
+ * Reloads of a server with `probe = http:`, to releases that start and then answer the check with 500.
+ */
+#ifndef BROOD_TESTS_SIM_CHECKS_H
+#define BROOD_TESTS_SIM_CHECKS_H
+
+#include "world.h"
+
+/* Starts one such server in an empty core, and reloads it to good and bad releases. */
+void live_with_health_check(struct sim *s);
+/* Plans what process i of such a server does. */
+void checks_plan_life(struct sim *s, int i);
+/* Answers ACTION_PROBE for process i of such a server. */
+void checks_on_probe(struct sim *s, int i, enum probe_kind kind);
+/* Checks an action against how the processes answer. Ignores other runs. */
+void checks_judge_action(struct sim *s, const struct action *a);
+
+#endif
