@@ -236,6 +236,24 @@ END
 	ctl shutdown
 }
 
+@test "a socket that the command names is the app's address, even if it opens after the worker counts as ready" {
+	free_port
+	spawn python3 -m http.server -b 127.0.0.1 "$PORT"
+	retry_until 60 answers
+	sed -i "1a import time; database = socket.create_connection(('127.0.0.1', $PORT))\\
+while os.path.exists('loading'): time.sleep(0.3)" app.py
+	touch loading
+	free_port
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" -- python3 app.py app.sock
+	rm loading
+	retry_until 20 is_served
+	before=$(pids)
+	touch loading
+	run -1 ctl reload web --set ready_timeout=2s
+	[ "$(ask)" = "$before" ]
+	ctl shutdown
+}
+
 @test "private UNIX sockets of a job are left alone" {
 	cat > app.py << 'END'
 import os, socket, tempfile, time
