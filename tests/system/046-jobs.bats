@@ -79,6 +79,21 @@ begin_consumer() {
 	run -0 ctl shutdown
 }
 
+@test "without steering, such a program also runs once until it takes the offer, and delays no other start" {
+	export BROOD_STEER_SWAP=no
+	begin_consumer
+	run -0 ctl upgrade
+	[ "$(app .workers)" = 1 ]
+	run -0 brood start -a other --single -l "unix:$T/other.sock" -- badworker
+	[[ $output != *"waiting a few seconds"* ]]
+	NAME=other ctl shutdown
+	touch go
+	retry_until 60 answers
+	retry_until 60 has_all_workers
+	[ "$(app .no_port)" = false ]
+	run -0 ctl shutdown
+}
+
 @test "the next program gets the address that was offered to a queue worker" {
 	begin_consumer
 	run -0 ctl upgrade

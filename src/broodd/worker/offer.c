@@ -7,14 +7,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
 #include "lib/cmdline/filesystem.h"
 #include "lib/cmdline/known.h"
 #include "lib/cmdline/ownaddress.h"
+#include "lib/linux/eventloop.h"
 #include "lib/linux/proc.h"
+#include "lib/reuseport/queue.h"
+#include "lib/reuseport/steer.h"
+#include "lib/util/fd.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
@@ -104,4 +110,35 @@ offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *addres
 	if (server && server->address->reads_port && !has_address &&
 	    inet_pton(AF_INET, la->app->offer->host, &v4.sin_addr) == 1)
 		memcpy(address, &v4, sizeof(v4));
+}
+
+/* Not every way of waiting can be seen, which is why the connection has to stay in the queue, too. */
+bool
+offer_is_ignored(struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	struct proc *p = procs_find(l, w->id);
+	unsigned queued, limit;
+	struct stat st;
+	int fd, awaits;
+
+	if (!p || !la->offer || la->plan.addressable || la->plan.expects_offer ||
+	    w->app->kind == KIND_SHARES || w->shown.listens)
+		return false;
+	fd = listener_fd(la->offer, worker_home(w), w->seat);
+	awaits = fstat(fd, &st) == 0 ? eventloop_awaits(w->pid, st.st_ino) : -1;
+	/* A worker that cannot be inspected may be a server, or a job that is exiting. */
+	if (awaits < 0 || queue_length(fd, &queued, &limit) < 0)
+		return w->startup.ignores_offer;
+	if (awaits > 0)
+		return false;
+	if (queued > 0 || p->has_seen_queue) {
+		p->has_seen_queue = true;
+		return queued > 0;
+	}
+	fd = steer_connect(fd, STEER_RAW + worker_home(w));
+	p->has_seen_queue = fd >= 0;
+	if (fd >= 0)
+		fd_close(&fd);
+	return p->has_seen_queue;
 }

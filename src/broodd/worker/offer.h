@@ -1,6 +1,7 @@
 /*
  * offer: keeps the offered socket and its PORT from moving a well-known server that a script has
- * started. The command does not show such a server, so the master inspects the process.
+ * started. The command does not show such a server, so the master inspects the process. It also finds out
+ * whether a worker ignores an offered socket that is not steered.
  */
 #ifndef BROOD_WORKER_OFFER_H
 #define BROOD_WORKER_OFFER_H
@@ -13,6 +14,7 @@
 
 struct launch;
 struct loop;
+struct worker;
 
 /* Call this before the core learns that the worker listens, accepts or is ready. If its process has
  * become a server with an address of its own, asks the core to start it again without the offer. */
@@ -21,5 +23,9 @@ void offer_review(struct loop *l, worker_id worker);
 /* Process pid is about to bind *address. If that is all interfaces only because brood has set PORT,
  * replaces it with the offered address. */
 void offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *address);
+
+/* Returns true if none of the worker's processes waits on such a socket, and a connection is still in its
+ * queue. The first call makes that connection. */
+bool offer_is_ignored(struct loop *l, const struct worker *w);
 
 #endif

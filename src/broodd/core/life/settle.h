@@ -5,6 +5,9 @@
  * evidently waiting for work: idle, and connected to another server. Since that may also be a server in the
  * middle of a query, such a worker lingers. It is ready, but keeps the offered socket and is tested there
  * until it has been idle for the long time, too.
+ *
+ * Without steering, the samples show whether an idle worker ignores the offered socket. It then counts as a
+ * job, but lingers until ready_timeout, because it may be a server that is waiting for something.
  */
 #ifndef BROOD_CORE_SETTLE_H
 #define BROOD_CORE_SETTLE_H
