@@ -64,7 +64,7 @@ failure_stops_deploy() {
 }
 
 @test "after a rollback and a boot, the excuse covers leftover variables but not untried ones" {
-	project 'directory = current' 'release = sh migrate' 'dotenv = .env'
+	project 'directory = current' 'release = sh migrate' 'dotenv = .env' 'restart_limit = 1/1m'
 	for n in 1 2; do
 		echo "PASSWORD=$n" > .env
 		release $n
