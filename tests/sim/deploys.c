@@ -103,7 +103,9 @@ deploy_note_action(struct sim *s, const struct action *a)
 	w->went_back[app] |= a->kind == ACTION_VERIFY;
 	w->has_ended[app] |= a->kind == ACTION_OBITUARY && a->obituary.done;
 	if (a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLOUT_FAILED &&
-	    strstr(a->text, "; rolled back to the previous version"))
+	    (strstr(a->text, "; rolled back to the previous version") ||
+	        strstr(a->text, "; restarted the previous version's command") ||
+	        strstr(a->text, "; drained the canary")))
 		w->is_stuck[app] = false;
 	if (a->kind == ACTION_SPAWN && a->launch == w->to[app] && is_step(s, app))
 		judge_spawn(s, app);
