@@ -130,12 +130,9 @@ offer_is_ignored(struct loop *l, const struct worker *w)
 	/* A worker that cannot be inspected may be a server, or a job that is exiting. */
 	if (awaits < 0 || queue_length(fd, &queued, &limit) < 0)
 		return w->startup.ignores_offer;
-	if (awaits > 0)
-		return false;
-	if (queued > 0 || p->has_seen_queue) {
-		p->has_seen_queue = true;
-		return queued > 0;
-	}
+	p->has_seen_queue |= queued > 0;
+	if (awaits > 0 || p->has_seen_queue)
+		return awaits == 0 && queued > 0;
 	fd = steer_connect(fd, STEER_RAW + worker_home(w));
 	p->has_seen_queue = fd >= 0;
 	if (fd >= 0)
