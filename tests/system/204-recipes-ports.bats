@@ -25,13 +25,16 @@ setup() {
 	node_load_off
 }
 
-@test "metrics-port: no request fails in a reload that may change the addresses" {
+start_metrics_port() {
 	local main=$PORT
 
 	free_port
 	export METRICS_PORT=$PORT
 	PORT=$main
 	node_start metrics-port 1
+}
+
+reload_with_new_url() {
 	retry_until 30 answers
 	node_load_on -r 50
 	echo 'DATABASE_URL = sqlite:new.db' >> "$CONF"
@@ -39,4 +42,21 @@ setup() {
 	retry_until 60 app_is .leaving 0
 	node_load_off
 	[[ $(curl -sSf -m 60 "http://127.0.0.1:$METRICS_PORT/") == requests_total* ]]
+}
+
+@test "metrics-port: no request fails in a reload, and the health check goes to the main port" {
+	start_metrics_port
+	reload_with_new_url
+	sed -i 's/requests++;/response.statusCode = 500;/' app.js
+	sed -i '/^probe = /a probe_interval = 1s\nprobe_failures = 1' "$CONF"
+	run -1 ctl reload web
+	[[ $output == *"fails the health check that the old worker passes"* ]]
+}
+
+@test "metrics-port: without listen, no request fails in a reload that may change the addresses" {
+	start_metrics_port
+	stop_master
+	sed -i '/^listen = /d; /^probe = /d' "$CONF"
+	start_master
+	reload_with_new_url
 }

@@ -11,6 +11,10 @@ const queue = new Queue('words', {
 });
 const app = express();
 
+app.get('/healthz', (req, res) => {
+  res.send('ok\n');
+});
+
 app.get('/notes', async (req, res) => {
   res.json(await db('notes').orderBy('id'));
 });
