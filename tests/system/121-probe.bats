@@ -288,6 +288,12 @@ probe_interval = 100ms"
 	stop_master
 }
 
+@test "the refusal of an HTTP check names what works, also for an app from PM2's fork mode" {
+	printf '[app:web]\ncommand = node app.js\ncompat = pm2\ntake = fds\nready = http:/\n' > "$T/fork.conf"
+	run -78 broodd -T -c "$T/fork.conf"
+	[[ $output == *"or shared and a TCP or UNIX listen; set take = node"* ]]
+}
+
 @test "workers that share one socket are told apart only by HTTP checks" {
 	# Where it is the configuration that says so, it is refused.
 	web_conf 2 "balance = shared
