@@ -37,6 +37,7 @@ def serve(client):
         if not request:
             with open("tested", "a") as tested:
                 print(release, file=tested)
+        open("requests", "a").write("1\n")
         if b"/reload" in request:
             assert os.system("sh reload.sh") == 0
         if b"/open/" in request:
@@ -251,6 +252,16 @@ takes_good_release() {
 	retry_until 60 logged 'health check skipped'
 	: > ticks
 	retry_until 60 awk 'END { exit NR < 10 }' ticks
+	run ! logged 'health check / failed'
+	stop_master
+}
+
+@test "nor does that of an app with ready = http:, without steering" {
+	start_web thread "$T/web.sock" 'ready = http:/' 'probe = http:/' 'probe_interval = 100ms'
+	retry_until 60 is_monitored
+	ask "/open/$PORT"
+	: > requests
+	retry_until 60 awk 'END { exit NR < 10 }' requests
 	run ! logged 'health check / failed'
 	stop_master
 }
