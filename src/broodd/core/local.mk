@@ -13,6 +13,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/deploy/deployorder.h \
 	src/broodd/core/deploy/errorrate.c \
 	src/broodd/core/deploy/errorrate.h \
+	src/broodd/core/deploy/gatecheck.c \
+	src/broodd/core/deploy/gatecheck.h \
 	src/broodd/core/deploy/headroom.c \
 	src/broodd/core/deploy/headroom.h \
 	src/broodd/core/deploy/proof.c \
@@ -27,8 +29,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/death.h \
 	src/broodd/core/life/evidence.c \
 	src/broodd/core/life/evidence.h \
-	src/broodd/core/life/gatecheck.c \
-	src/broodd/core/life/gatecheck.h \
 	src/broodd/core/life/health.c \
 	src/broodd/core/life/health.h \
 	src/broodd/core/life/leave.c \

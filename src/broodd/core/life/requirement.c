@@ -67,6 +67,15 @@ requirement_is_replacement(const struct worker *w)
 	return !w->slot->spare && (requirement_is_for_rollout(w) || w->slot->next == w);
 }
 
+/* ready_assumed comes with the few seconds that PM2 waits for a report, which are too few for a port. */
+uint64_t
+requirement_limit_ms(const struct conf_app *conf)
+{
+	bool is_short = conf->ready_assumed && conf->ready_timeout_ms < CORE_LISTEN_MS;
+
+	return is_short ? CORE_LISTEN_MS : conf->ready_timeout_ms;
+}
+
 bool
 requirement_needs_port(const struct conf_app *conf)
 {

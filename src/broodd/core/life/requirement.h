@@ -15,6 +15,7 @@
 #define BROOD_CORE_REQUIREMENT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct conf_app;
 struct generation;
@@ -48,6 +49,8 @@ const char *requirement_new_address(const struct worker *w, const char *missing)
  * addresses may change, it has to settle before the others are given up. */
 bool requirement_awaits_address(const struct worker *w);
 
+/* Returns how long a replacement gets to serve as its predecessor did. */
+uint64_t requirement_limit_ms(const struct conf_app *conf);
 /* Returns true if `ready` or `probe` depends on a port. */
 bool requirement_needs_port(const struct conf_app *conf);
 /* Returns true if an open port is no evidence of readiness: a job may serve metrics while it is still loading. */
