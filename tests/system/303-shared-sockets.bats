@@ -233,6 +233,27 @@ takes_good_release() {
 	stop_master
 }
 
+@test "neither does a command from another worker" {
+	echo "'$(command -v brood)' -i $NAME --run-dir '$RUN_DIR' reload web" > reload.sh
+	cat > hook.sh <<- END
+		until [ -e go ]; do sleep 0.1; done
+		$(sed 's/reload web$/stop job/' reload.sh) && touch stopped
+		exec sleep 1000
+	END
+	start_web thread "$T/web.sock" '[app:job]' 'command = sleep 1000' 'workers = 1' 'listen = none' \
+		'[app:hook]' 'command = sh hook.sh' "directory = $T" 'workers = 1' 'listen = none'
+	rm release
+	mkfifo release # the new worker waits for it
+	spawn ask /reload
+	retry_until 60 has_two_servers
+	touch go
+	retry_until 60 test -e stopped
+	echo new > release
+	retry_until 60 ended "$SPAWNED"
+	wait "$SPAWNED"
+	stop_master
+}
+
 @test "a busy old worker is not paused while the test connections stay in the queue" {
 	start_web serial "$PORT"
 	hold_connection
