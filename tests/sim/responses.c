@@ -1,6 +1,7 @@
 /*
  * Simulated HTTP responses. A healthy release fails one request in 200, and a broken one four in five.
  * In some runs, every canary and probation coincides with an outage that hits both versions.
+ * Some releases leave every request unanswered at an unhandled rejection, and others only their first.
  */
 #include "responses.h"
 
@@ -16,6 +17,19 @@ static bool
 is_broken(const struct launch *l)
 {
 	return l->index % 3 == 1;
+}
+
+static bool
+serves_nobody(const struct launch *l)
+{
+	return l->index % 5 == 2;
+}
+
+/* Returns true if the report that is due says that the process is stuck. */
+static bool
+is_stuck(const struct proc *p)
+{
+	return serves_nobody(p->launch) || (p->launch->index % 5 == 3 && p->reports < 3);
 }
 
 void
@@ -77,7 +91,7 @@ report_responses(struct sim *s, int i)
 	struct event ev = event_of(EVENT_REQUESTS, p->worker);
 	struct trial_watch *t = &s->trials[app_index(s, p->app)];
 	bool is_outage = s->has_outages && w && is_on_trial(&w->app->rollout);
-	unsigned n = w && gets_traffic(s, w) ? 20 + rnd_aside(s, 100) : 0;
+	unsigned n = w && gets_traffic(s, w) && !is_stuck(p) ? 20 + rnd_aside(s, 100) : 0;
 	unsigned per_mille = is_broken(p->launch) ? 800 : is_outage ? 600 : 5;
 	const struct app *a;
 
@@ -90,10 +104,62 @@ report_responses(struct sim *s, int i)
 	ev.requests.n = p->responses.all;
 	ev.requests.errors = p->responses.errors;
 	ev.requests.has_errors = true;
+	ev.requests.has_served = p->responses.all > p->responses.errors;
+	ev.requests.is_stuck = is_stuck(p);
 	step(s, &ev);
 	if (n > 0 && !s->ended && (a = core_find_app(s->core, p->app)))
 		check_verdict(s, t, a);
 	plan_responses(s, i);
+}
+
+static bool
+has_stuck_old_worker(const struct sim *s, const struct proc *new)
+{
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
+		if (p->alive && p->launch != new->launch &&strcmp(p->app, new->app) == 0 &&
+		    is_stuck(p))
+			return true;
+	return false;
+}
+
+worker_id
+find_needed_standby(const struct sim *s, const struct event *ev)
+{
+	if (!s->answers || s->stood || ev->kind != EVENT_TIME)
+		return 0;
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++) {
+		const struct worker *w = p->serves ? core_find_worker(s->core, p->worker) : NULL;
+
+		/* plan_responses() counts a report before it is sent. */
+		if (!w || p->reports < 2 || !serves_nobody(p->launch) ||
+		    w->app->rollout.state != ROLLOUT_FORWARD ||
+		    w->generation != w->app->rollout.to || has_stuck_old_worker(s, p))
+			continue;
+		for (const struct worker *old = w->slot->leaving; old; old = old->next_leaving)
+			if (worker_stands_by(old))
+				return old->id;
+	}
+	return 0;
+}
+
+void
+check_standby(struct sim *s, worker_id worker)
+{
+	const struct worker *w = core_find_worker(s->core, worker);
+	const struct worker *new = w ? w->slot->current : NULL;
+
+	if (w && new != w && worker_serves(new) && !worker_stands_by(w) &&
+	    !w->app->rollout.is_slowed)
+		wrong(s, "an old worker stops standing by for one that serves nobody");
+}
+
+static void
+judge_rejection(struct sim *s, const struct action *a)
+{
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
+		if (strcmp(p->app, a->app) == 0 && serves_nobody(p->launch))
+			return;
+	wrong(s, "a rollout fails for a rejection, although its release serves");
 }
 
 static double
@@ -113,6 +179,8 @@ judge_responses(struct sim *s, const struct action *a)
 	t = &s->trials[app_index(s, a->app)];
 	if (a->note.kind == NOTE_ROLLOUT_STARTED)
 		*t = (struct trial_watch){0};
+	if (strstr(a->text, "unhandled rejection"))
+		judge_rejection(s, a);
 	if (!strstr(a->text, "5xx rate"))
 		return;
 	s->cov->rollouts_with_errors++;

@@ -18,6 +18,7 @@
 #include "outcomes.h"
 #include "ports.h"
 #include "releases.h"
+#include "responses.h"
 #include "saved.h"
 #include "state_rules.h"
 #include "twin.h"
@@ -223,6 +224,7 @@ void
 step(struct sim *s, struct event *ev)
 {
 	struct outlook outlook = look_ahead(s, ev);
+	worker_id standby = find_needed_standby(s, ev);
 	unsigned long first_failure;
 	int rc, tries = 0;
 
@@ -295,6 +297,7 @@ step(struct sim *s, struct event *ev)
 		judge_release(s);
 		judge_taker(s);
 		judge_outlook(s, &outlook);
+		check_standby(s, standby);
 		check_world(s);
 		check_silence(s);
 		check_sleep(s, ev);
