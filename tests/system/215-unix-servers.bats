@@ -254,6 +254,17 @@ while os.path.exists('loading'): time.sleep(0.3)" app.py
 	ctl shutdown
 }
 
+@test "a job's late control socket is left alone, although its command names another socket" {
+	sed -i "1a import time\\
+while os.path.exists('loading'): time.sleep(0.1)" app.py
+	touch loading
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set ready=delay:100ms -- python3 app.py unix:///run/broker.sock
+	rm loading
+	retry_until 20 ask
+	[ -z "$(find . -name '*.brood')" ]
+	ctl shutdown
+}
+
 @test "private UNIX sockets of a job are left alone" {
 	cat > app.py << 'END'
 import os, socket, tempfile, time
