@@ -269,7 +269,7 @@ run_process(struct peak *p, worker_id id)
 	while (!x->is_hung && !x->is_signaled && p->now_ms >= x->busy_until_ms && x->queue->len > 0)
 		accept_one(p, id);
 	if (x->probes[PROBE_HEALTH] != 0 &&
-	    p->now_ms * UINT64_C(1000) >= health_deadline_us(core_find_worker(p->core, id), 0))
+	    p->now_ms * UINT64_C(1000) >= health_deadline_us(core_find_worker(p->core, id)))
 		end_probe(p, id, PROBE_HEALTH, false);
 	if (x->is_signaled) {
 		require(p, p->now_ms >= x->busy_until_ms, "a request is cut off");

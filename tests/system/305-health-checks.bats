@@ -7,17 +7,9 @@ setup() {
 	common_setup
 	need curl jq python3
 	cat > server.py << 'END'
-import contextlib, os, socket, sys, time
+import contextlib, os, socket, sys
 where, *ways = sys.argv[1:]
 release = open("release").read().strip()
-if "control" in ways:
-    name = f"control{os.environ['BROOD_SLOT']}"
-    control = socket.create_server(name, family=socket.AF_UNIX)
-    time.sleep(0.5)
-    control.setblocking(False)
-    with contextlib.suppress(BlockingIOError):
-        control.accept()
-        open("disturbed", "w").close()
 if "metrics" in ways:
     metrics = socket.create_server(("127.0.0.1", int(open("metrics").read())))
 if where.isdigit():
@@ -122,8 +114,31 @@ guards_deploys() {
 }
 
 @test "a control socket that opens before the port gets no check" {
-	start_web "$PORT control" 'ready = http:/'
+	need node
+	cat > web.js <<- END
+		const fs = require('fs');
+		require('net').createServer(() => fs.writeFileSync('disturbed', '')).listen('$T/control');
+		const timer = setInterval(() => {
+			if (!fs.existsSync('loaded')) return;
+			clearInterval(timer);
+			require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1');
+		}, 50);
+	END
+	write_conf < <(printf '%s\n' '[app:web]' 'command = node web.js' "directory = $T" 'workers = 1' \
+		'ready = http:/' 'ready_timeout = 1h')
+	launch_master
+	retry_until 60 logged 'it has no TCP port; if it serves on its UNIX socket'
+	touch loaded
+	retry_until 60 all_ready
 	[ ! -e disturbed ]
+	stop_master
+}
+
+@test "a UNIX socket for each slot is no reason to skip the check" {
+	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py $T/web%(slot).sock" "directory = $T" \
+		'workers = 2' 'probe = http:/' 'probe_interval = 100ms')
+	start_master
+	retry_until 60 is_monitored
 	stop_master
 }
 

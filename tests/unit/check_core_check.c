@@ -41,6 +41,7 @@ report(worker_id id, enum probe_kind kind, int status)
 	    .probed = {.kind = kind,
 	        .ok = ok,
 	        .again = !ok && kind == PROBE_HTTP,
+	        .has_timed_out = status == 0,
 	        .status = status,
 	        .what = "a response"}});
 }
@@ -111,7 +112,8 @@ static const struct {
     {404, 200, 60, true, false},
     {0, 200, 60, true, false},
     {500, 500, 0, false, true},
-    {500, 0, 0, false, true},
+    {500, 0, 30, false, true},
+    {0, 0, 0, false, true},
     {429, 200, 0, false, true},
     {502, 200, 0, false, true},
     {503, 200, 0, false, true},
@@ -149,6 +151,18 @@ START_TEST(a_busy_old_worker_is_judged_by_its_periodic_check)
 }
 END_TEST
 
+START_TEST(the_old_worker_is_asked_again)
+{
+	int first = _i ? 200 : 0, then = _i ? 500 : 200;
+
+	roll_out(STEERED, "tcp:*:80");
+	report(NEW, PROBE_HTTP, 500);
+	report(NEW, PROBE_COMPARE, first);
+	ck_assert_uint_eq(keep_responding(500, then), _i ? 5 : 30);
+	assert_verdict(then == 200);
+}
+END_TEST
+
 START_TEST(a_worker_that_no_check_reaches_draws_a_warning)
 {
 	roll_out(0, "tcp:*:80");
@@ -169,11 +183,31 @@ START_TEST(a_lenient_readiness_check_refuses_what_a_probe_would)
 	conf.ready_path = conf.probe_path;
 	conf.ready_assumed = !is_unix;
 	conf.ready_timeout_ms = 3000;
-	roll_out(is_unix ? 0 : STEERED, is_unix ? ADDRESS_UNIX : "tcp:*:80");
+	roll_out(is_unix ? 0 : STEERED, is_unix ? "unix:/web.sock" : "tcp:*:80");
 	ck_assert_uint_eq(keep_responding(500, is_outage ? 500 : 200), is_outage ? 3
 	                                                               : is_unix ? 30
 	                                                                         : 60);
 	assert_verdict(!is_outage);
+}
+END_TEST
+
+START_TEST(a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check)
+{
+	struct core_target t = target(0, 1);
+
+	conf.ready = READY_HTTP;
+	conf.ready_path = conf.probe_path;
+	conf.listen_len = 1;
+	t.plan.lacks_steering = false;
+	t.plan.has_unix_socket = true;
+	configure_as(t, 0, 1);
+	spawned(OLD);
+	listens(OLD, ADDRESS_UNIX);
+	report(OLD, PROBE_HTTP, 404);
+	for (int i = 0; i < 70 && worker(OLD)->state == WORKER_STARTING; i++)
+		later(SEC);
+	ck_assert(has_note(NOTE_CHECK_DOUBTFUL));
+	ck_assert_int_eq(worker(OLD)->state, WORKER_READY);
 }
 END_TEST
 
@@ -204,7 +238,7 @@ start_two(void)
 
 /* The checks of both workers are due, and the second worker accepts them. */
 static void
-second_accepts_both(bool ok)
+second_accepts_both(int status)
 {
 	later(10 * SEC);
 	for (worker_id id = 1; id <= 2; id++) {
@@ -212,7 +246,8 @@ second_accepts_both(bool ok)
 		take(&(struct event){.kind = EVENT_PROBED,
 		    .worker = id,
 		    .probed = {.kind = PROBE_HEALTH,
-		        .ok = ok,
+		        .ok = status == 200,
+		        .has_timed_out = status == 0,
 		        .is_shared = true,
 		        .acceptor = 2,
 		        .what = "a response"}});
@@ -222,10 +257,10 @@ second_accepts_both(bool ok)
 START_TEST(a_check_counts_for_its_acceptor_once_per_interval)
 {
 	start_two();
-	second_accepts_both(true);
+	second_accepts_both(200);
 	for (unsigned failures = 1; failures <= 3; failures++) {
 		ck_assert_int_eq(worker(2)->replace_cause, CAUSE_NONE);
-		second_accepts_both(false);
+		second_accepts_both(500);
 		ck_assert_uint_eq(worker(2)->serving.probe_failures, failures);
 	}
 	ck_assert_int_eq(worker(2)->replace_cause, CAUSE_PROBE);
@@ -233,14 +268,25 @@ START_TEST(a_check_counts_for_its_acceptor_once_per_interval)
 }
 END_TEST
 
+START_TEST(a_timeout_is_only_shown)
+{
+	start_two();
+	second_accepts_both(200);
+	for (int i = 0; i < 5; i++)
+		second_accepts_both(0);
+	ck_assert_uint_eq(worker(2)->serving.probe_failures, 0);
+	ck_assert_ptr_nonnull(strstr(worker(2)->serving.skip_reason, "did not respond in time"));
+}
+END_TEST
+
 START_TEST(failures_are_only_shown_until_a_check_has_passed)
 {
 	start_two();
 	for (int i = 0; i < 5; i++)
-		second_accepts_both(false);
+		second_accepts_both(500);
 	ck_assert_uint_eq(worker(2)->serving.probe_failures, 0);
 	ck_assert_ptr_nonnull(strstr(worker(2)->serving.skip_reason, "never passed"));
-	second_accepts_both(true);
+	second_accepts_both(200);
 	ck_assert_str_eq(worker(2)->serving.skip_reason, "");
 }
 END_TEST
@@ -252,10 +298,13 @@ add_tests(TCase *tc)
 	    sizeof(verdicts) / sizeof(*verdicts));
 	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
 	tcase_add_test(tc, a_busy_old_worker_is_judged_by_its_periodic_check);
+	tcase_add_loop_test(tc, the_old_worker_is_asked_again, 0, 2);
 	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
 	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 4);
+	tcase_add_test(tc, a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check);
 	tcase_add_test(tc, a_second_address_draws_one_warning);
 	tcase_add_test(tc, a_check_counts_for_its_acceptor_once_per_interval);
+	tcase_add_test(tc, a_timeout_is_only_shown);
 	tcase_add_test(tc, failures_are_only_shown_until_a_check_has_passed);
 }
 

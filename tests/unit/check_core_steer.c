@@ -814,14 +814,14 @@ START_TEST(only_clients_ahead_of_a_health_check_postpone_its_timeout)
 	look((unsigned[]){4}, 1);
 	due_us = now + conf.probe_timeout_ms * MS;
 	look((unsigned[]){2}, 1);
-	ck_assert_uint_eq(health_deadline_us(slot_worker(0), 0), due_us);
+	ck_assert_uint_eq(health_deadline_us(slot_worker(0)), due_us);
 	/* Responses to other requests do so only within a limit. */
 	for (int i = 0; i < 20; i++) {
 		later(200 * MS);
 		reports_blocked(1, false);
 	}
 	ck_assert_uint_eq(
-	    health_deadline_us(slot_worker(0), 0), due_us + 3 * conf.probe_timeout_ms * MS);
+	    health_deadline_us(slot_worker(0)), due_us + 3 * conf.probe_timeout_ms * MS);
 }
 END_TEST
 

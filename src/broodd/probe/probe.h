@@ -4,12 +4,12 @@
  * seat (lib/reuseport/steer.h). A probe needs no DNS, makes no blocking call, and reads at most the status
  * line.
  *
- * A worker that shares its socket has a test of its own (shared.h).
+ * On a shared socket, acceptor.h makes the connection of an HTTP check, and shared.h tests whether a worker accepts.
  *
  * With `ready = exec:` and `probe = exec:` a program asks the worker instead (program.h).
  *
- * If the workers use the shared epoll set, a neighbour accepts the connection when the worker is
- * busy.
+ * If the workers use the shared epoll set, a neighbour accepts the connection when a ready worker
+ * is busy.
  */
 #ifndef BROOD_BALANCE_PROBE_H
 #define BROOD_BALANCE_PROBE_H

@@ -17,9 +17,8 @@ struct worker;
 
 /* Has a new master repeat the check that was under way. */
 void health_resume(struct worker *w);
-/* Returns when the check that is under way times out. Progress postpones that. On a shared socket, w is
- * the worker that has accepted it, and sent_us is when; otherwise sent_us is 0. */
-uint64_t health_deadline_us(const struct worker *w, uint64_t sent_us);
+/* Returns when the check that is under way times out. Progress postpones that. */
+uint64_t health_deadline_us(const struct worker *w);
 /* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
 bool health_holds_queue(const struct worker *w);
 

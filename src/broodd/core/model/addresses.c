@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/core/event.h"
+
 /* Returns the index of the address, or at->len. */
 static unsigned
 find_address(const struct addresses *at, const char *address)
@@ -21,6 +23,18 @@ bool
 addresses_contain(const struct addresses *at, const char *address)
 {
 	return find_address(at, address) < at->len;
+}
+
+/* Those of Node.js workers are listed by path. */
+unsigned
+addresses_count_unix(const struct addresses *at)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < at->len; i++)
+		n +=
+		    strcmp(at->text[i], ADDRESS_UNIX) == 0 || strncmp(at->text[i], "unix:", 5) == 0;
+	return n;
 }
 
 const char *

@@ -16,6 +16,8 @@ struct addresses {
 
 /* Returns true if the list has the address, which is written as in EVENT_LISTENS. */
 bool addresses_contain(const struct addresses *at, const char *address);
+/* Returns how many of the addresses are UNIX sockets. */
+unsigned addresses_count_unix(const struct addresses *at);
 /* Returns an address of the list that has the same port as `address`, or NULL. */
 const char *addresses_find_port(const struct addresses *at, const char *address);
 /* Adds the address, unless the list has it or is full. */
