@@ -1,6 +1,7 @@
 /*
  * The rule: a rollout never ends a worker that passes the check for one that answers it with 500. It applies with
- * ready = auto and not to a rollback, so these runs have no others.
+ * ready = auto and not to a rollback, so these runs have no others. Nor is a release refused that answers 503, or
+ * that fails only as the old one does in an outage.
  */
 #include "checks.h"
 
@@ -12,6 +13,7 @@
 #define RELOADS    3
 #define PASSES     200
 #define FAILS      500
+#define WAITS      503
 #define LISTENS_US (100 * MS)
 #define ACCEPTS_US (150 * MS)
 #define TIMEOUT_MS 20000
@@ -31,20 +33,25 @@ checks_plan_life(struct sim *s, int i)
 		plan(s, LISTENS_US + MS, &ev, i);
 }
 
-/* Every check reaches the worker. PROBE_HTTP is tried again once a second, until after ready_timeout. */
+/* Every check reaches its worker, but a busy old one may respond too late. PROBE_HTTP is tried again once a second,
+ * until after ready_timeout. Periodic checks ignore an outage and a 503, so that they replace nobody. */
 void
 checks_on_probe(struct sim *s, int i, enum probe_kind kind)
 {
 	const struct proc *p = &s->procs[i];
 	struct event ev = event_of(EVENT_PROBED, p->worker);
 	uint64_t in_us = p->born_at + ACCEPTS_US > s->now ? p->born_at + ACCEPTS_US - s->now : MS;
-	bool fails = p->launch->status == FAILS && (kind == PROBE_HTTP || kind == PROBE_HEALTH);
+	bool is_gate = kind == PROBE_HTTP || kind == PROBE_COMPARE;
+	int status = kind == PROBE_HTTP ? p->launch->status : PASSES;
 
 	ev.probed.kind = kind;
-	ev.probed.ok = !fails;
-	ev.probed.again = fails && kind == PROBE_HTTP;
-	ev.probed.status = fails ? FAILS : 0;
-	ev.probed.what = fails ? "500 Internal Server Error" : "200 OK";
+	ev.probed.has_timed_out = kind == PROBE_COMPARE && !s->checks.has_outage && chance(s, 30);
+	ev.probed.status = ev.probed.has_timed_out           ? 0
+	                   : is_gate && s->checks.has_outage ? FAILS
+	                                                     : status;
+	ev.probed.ok = ev.probed.status == PASSES;
+	ev.probed.again = !ev.probed.ok && kind == PROBE_HTTP;
+	ev.probed.what = ev.probed.ok ? "200 OK" : "an error";
 	for (unsigned k = 0; k < (ev.probed.again ? 2 * TIMEOUT_MS / 1000 : 1); k++)
 		plan(s, in_us + k * SEC, &ev, i);
 }
@@ -72,8 +79,9 @@ checks_judge_action(struct sim *s, const struct action *a)
 		s->checks.serving = l;
 	if (a->reply.code == REPLY_DONE && l->status == FAILS)
 		wrong(s, "a rollout succeeds although its release answers the check with 500");
-	if (a->reply.code != REPLY_DONE && l->status == PASSES)
-		wrong(s, "a release is refused that passes its check");
+	if (a->reply.code != REPLY_DONE && l->status != FAILS)
+		wrong(s,
+		    "a release is refused that passes its check, is waiting, or meets an outage");
 }
 
 /* `kind` selects the socket and the settings, which all releases of one run have in common. */
@@ -127,9 +135,10 @@ live_with_health_check(struct sim *s)
 	run_until(s, s->now + 15 * SEC);
 	for (unsigned i = 0; i < RELOADS && !s->wrong; i++) {
 		struct event reload = {.kind = EVENT_RELOAD, .app = s->names[0]};
+		int status = chance(s, 50) ? FAILS : chance(s, 30) ? WAITS : PASSES;
 
-		s->checks.offered =
-		    fill_release(s, &reload.target, kind, chance(s, 60) ? FAILS : PASSES);
+		s->checks.has_outage = status == PASSES && chance(s, 40);
+		s->checks.offered = fill_release(s, &reload.target, kind, status);
 		reload.target.workers = first.workers;
 		reload.request = next_request(s);
 		step(s, &reload);

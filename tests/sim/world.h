@@ -361,6 +361,7 @@ struct sim {
 	unsigned extra_workers;
 	struct {
 		const struct launch *serving, *offered; /* NULL: no reload is waiting */
+		bool has_outage; /* checks.c: every worker fails the checks of the gate */
 	} shared, checks; /* sharedsocket.c and checks.c */
 	struct {
 		unsigned setup;
