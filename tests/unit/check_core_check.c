@@ -163,6 +163,20 @@ START_TEST(the_old_worker_is_asked_again)
 }
 END_TEST
 
+START_TEST(a_failure_from_before_a_slow_comparison_refuses_nobody)
+{
+	conf.probe_interval_ms = 1000;
+	conf.probe_timeout_ms = 90000;
+	roll_out(STEERED, "tcp:*:80");
+	report(NEW, PROBE_HTTP, 500);
+	for (int i = 0; i < 15; i++)
+		later(SEC);
+	report(NEW, PROBE_COMPARE, 200);
+	report(NEW, PROBE_HTTP, 200);
+	assert_verdict(false);
+}
+END_TEST
+
 START_TEST(a_worker_that_no_check_reaches_draws_a_warning)
 {
 	roll_out(0, "tcp:*:80");
@@ -248,6 +262,7 @@ second_accepts_both(int status)
 		    .probed = {.kind = PROBE_HEALTH,
 		        .ok = status == 200,
 		        .has_timed_out = status == 0,
+		        .status = status,
 		        .is_shared = true,
 		        .acceptor = 2,
 		        .what = "a response"}});
@@ -265,6 +280,30 @@ START_TEST(a_check_counts_for_its_acceptor_once_per_interval)
 	}
 	ck_assert_int_eq(worker(2)->replace_cause, CAUSE_PROBE);
 	ck_assert_uint_eq(worker(1)->serving.probe_failures, 0);
+}
+END_TEST
+
+START_TEST(a_server_that_never_spoke_http_is_rarely_checked)
+{
+	start_two();
+	later(10 * SEC);
+	take(&(struct event){.kind = EVENT_PROBED,
+	    .worker = 1,
+	    .probed = {.kind = PROBE_HEALTH, .is_shared = true, .acceptor = 1, .what = "closed"}});
+	ck_assert_uint_eq(worker(1)->probe.due_us, now + 300 * SEC);
+}
+END_TEST
+
+START_TEST(a_check_that_nobody_accepts_ends_the_last_pass)
+{
+	start_two();
+	second_accepts_both(200);
+	later(10 * SEC);
+	take(&(struct event){.kind = EVENT_PROBED,
+	    .worker = 2,
+	    .probed = {.kind = PROBE_HEALTH, .unknown = true, .is_shared = true, .what = "none"}});
+	ck_assert(!worker(2)->serving.has_passed);
+	ck_assert_uint_eq(worker(2)->serving.probe_failures, 0);
 }
 END_TEST
 
@@ -299,11 +338,14 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
 	tcase_add_test(tc, a_busy_old_worker_is_judged_by_its_periodic_check);
 	tcase_add_loop_test(tc, the_old_worker_is_asked_again, 0, 2);
+	tcase_add_test(tc, a_failure_from_before_a_slow_comparison_refuses_nobody);
 	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
 	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 4);
 	tcase_add_test(tc, a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check);
 	tcase_add_test(tc, a_second_address_draws_one_warning);
 	tcase_add_test(tc, a_check_counts_for_its_acceptor_once_per_interval);
+	tcase_add_test(tc, a_server_that_never_spoke_http_is_rarely_checked);
+	tcase_add_test(tc, a_check_that_nobody_accepts_ends_the_last_pass);
 	tcase_add_test(tc, a_timeout_is_only_shown);
 	tcase_add_test(tc, failures_are_only_shown_until_a_check_has_passed);
 }
