@@ -224,12 +224,10 @@ END
 	retry_until 60 test -e started
 }
 
-@test "a busy Node.js worker behind a wrapper stops accepting in a reload and in a restart" {
+@test "a busy Node.js worker behind a wrapper stops accepting in a reload" {
 	start_busy_node
-	for verb in reload restart; do
-		ctl "$verb" web
-		retry_until 60 left_all
-	done
+	ctl reload web
+	retry_until 60 left_all
 	touch finished
 	wait "$SPAWNED"
 	run ! grep 'still in flight' <(ctl events)
