@@ -449,6 +449,8 @@ static const struct {
     {"--um 0b111", "", NULL, "0770"},
     {"-m 0 --umas 6_3", "", NULL, "0700"},
     {"--user m -nm", "", NULL, "0777"},
+    {"-m 007 -u ann --group=www", "", NULL, "0770&owner=ann&group=www"},
+    {"-m 007", "User=ann", NULL, "0770&owner=ann&group=100"},
     {"-m u=rwx", "", NULL, NULL},
     {"", "Environment='GUNICORN_CMD_ARGS=-w 2 -m \"007\"'", NULL, "0770"},
     {"-m 077", "Environment=GUNICORN_CMD_ARGS=-m007", "umask = 7", "0700"},
@@ -463,10 +465,11 @@ static const struct {
 
 START_TEST(the_socket_of_gunicorn_keeps_its_mode)
 {
-	char unit[256], wanted[64] = "handover = after\n!take = fds\nnote ExecStart";
+	char unit[256], wanted[96] = "handover = after\n!take = fds\nnote ExecStart";
 	const char *config = umasks[_i].config;
-	const struct file here[FILES_MAX] = {
-	    {"/u/shop.service", unit}, {config ? "/srv/shop/gunicorn.conf.py" : NULL, config}};
+	const struct file here[FILES_MAX] = {{"/u/shop.service", unit},
+	    {"/etc/passwd", "anna:x:1:2::/:\nann:x:1000:100::/:\n"},
+	    {config ? "/srv/shop/gunicorn.conf.py" : NULL, config}};
 
 	(void)snprintf(unit, sizeof(unit),
 	    "[Service]\nWorkingDirectory=/srv/shop\nExecStart=/v/gunicorn -b unix:/run/a %s app\n%s\n",
