@@ -141,13 +141,13 @@ START_TEST(a_short_ready_timeout_does_not_hasten_the_refusal)
 }
 END_TEST
 
-START_TEST(a_busy_old_worker_is_judged_by_its_periodic_check)
+START_TEST(a_busy_old_worker_is_judged_by_its_own_periodic_check)
 {
-	roll_out(STEERED, "tcp:*:80");
+	roll_out(STEERED, _i ? "unix:/web.sock" : "tcp:*:80");
 	later(10 * SEC);
 	report(OLD, PROBE_HEALTH, 200);
 	ck_assert_uint_eq(keep_responding(500, 0), 30);
-	assert_verdict(true);
+	assert_verdict(_i == 0);
 }
 END_TEST
 
@@ -336,7 +336,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, a_probe_refuses_only_what_the_old_worker_passes, 0,
 	    sizeof(verdicts) / sizeof(*verdicts));
 	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
-	tcase_add_test(tc, a_busy_old_worker_is_judged_by_its_periodic_check);
+	tcase_add_loop_test(tc, a_busy_old_worker_is_judged_by_its_own_periodic_check, 0, 2);
 	tcase_add_loop_test(tc, the_old_worker_is_asked_again, 0, 2);
 	tcase_add_test(tc, a_failure_from_before_a_slow_comparison_refuses_nobody);
 	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
