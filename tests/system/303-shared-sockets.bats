@@ -254,6 +254,22 @@ takes_good_release() {
 	stop_master
 }
 
+@test "a reload waits for a worker whose command has been answered" {
+	start_web thread "$T/web.sock"
+	echo "'$(command -v brood)' -i $NAME --run-dir '$RUN_DIR' scale web 1" > reload.sh
+	[ "$(ask /reload)" = old ]
+	hold_connection
+	echo new > release
+	spawn ctl reload web
+	retry_until 60 logged 'generation 2 serves'
+	ctl status > /dev/null # a reply that was due has gone out by now
+	run ! ended "$SPAWNED"
+	rm holding
+	wait "$SPAWNED"
+	answer_is new
+	stop_master
+}
+
 @test "a busy old worker is not paused while the test connections stay in the queue" {
 	start_web serial "$PORT"
 	hold_connection

@@ -39,6 +39,7 @@ struct loop;
 struct waiter {
 	struct waiter *next;
 	struct client *client;
+	worker_id caller;		/* the worker that sent the request, or 0 */
 	json_t *id;			/* id of the request, owned */
 	json_t *changes;		/* `apply`, `deploy`: the plan, a reference; else NULL */
 	char app[49];			/* "" = all */
