@@ -270,6 +270,17 @@ takes_good_release() {
 	stop_master
 }
 
+@test "the default max_generations does not make a reload wait for the worker that asked for it" {
+	start_web thread "$T/web.sock"
+	reload="'$(command -v brood)' -i $NAME --run-dir '$RUN_DIR' reload web"
+	echo "$reload && echo new > release && $reload" > reload.sh
+	spawn ask /reload
+	retry_until 60 ended "$SPAWNED"
+	wait "$SPAWNED"
+	retry_until 60 answer_is new
+	stop_master
+}
+
 @test "a busy old worker is not paused while the test connections stay in the queue" {
 	start_web serial "$PORT"
 	hold_connection
