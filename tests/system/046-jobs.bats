@@ -94,6 +94,34 @@ begin_consumer() {
 	run -0 ctl shutdown
 }
 
+@test "without steering, such a program is offered the socket again after a restart, a reload and a stop" {
+	export BROOD_STEER_SWAP=no
+	begin_consumer
+	run -0 ctl restart
+	run -0 ctl reload
+	run -0 ctl stop queue
+	run -0 ctl start queue
+	touch go
+	retry_until 60 answers
+	retry_until 60 has_all_workers
+	run -0 ctl shutdown
+}
+
+@test "without steering, a server that is inside a request is no job, even if other clients wait" {
+	export BROOD_STEER_SWAP=no
+	cat > serial.py <<- END
+		import socket, time
+		server = socket.socket(fileno=3)
+		clients = [socket.create_connection(server.getsockname()) for _ in range(2)]
+		request = server.accept()
+		time.sleep(999)
+	END
+	begin web --set offer="127.0.0.1:$PORT" --set stop_timeout=1s -- python3 serial.py
+	[ "$status" = 0 ]
+	[ "$(app .no_port)" = false ]
+	run -0 ctl shutdown
+}
+
 @test "the next program gets the address that was offered to a queue worker" {
 	begin_consumer
 	run -0 ctl upgrade

@@ -18,6 +18,7 @@
 #include "lib/cmdline/ownaddress.h"
 #include "lib/linux/eventloop.h"
 #include "lib/linux/proc.h"
+#include "lib/reuseport/conns.h"
 #include "lib/reuseport/queue.h"
 #include "lib/reuseport/steer.h"
 #include "lib/util/fd.h"
@@ -112,6 +113,23 @@ offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *addres
 		memcpy(address, &v4, sizeof(v4));
 }
 
+/* Returns 1 if the worker waits on fd or holds a connection from it, 0 if not, and -1 if that is unknown. */
+static int
+inspect_use(const struct worker *w, const struct listener *ls, int fd)
+{
+	struct quiet held = {.unix_fds = &fd, .unix_len = ls->kind == LISTEN_UNIX};
+	uint64_t cost_us;
+	struct stat st;
+	int r = fstat(fd, &st) == 0 ? eventloop_awaits(w->pid, st.st_ino) : -1;
+
+	if (r != 0)
+		return r > 0 ? 1 : -1;
+	r = quiet_look(&held, w->pid, &ls->port, ls->kind == LISTEN_TCP, &cost_us);
+	r = r < 0 || held.look || held.was_denied ? -1 : r > 0 || held.seen_len > 0;
+	quiet_done(&held);
+	return r;
+}
+
 /* Not every way of waiting can be seen, which is why the connection has to stay in the queue, too. */
 bool
 offer_is_ignored(struct loop *l, const struct worker *w)
@@ -119,20 +137,19 @@ offer_is_ignored(struct loop *l, const struct worker *w)
 	const struct launch *la = w->generation->launch;
 	struct proc *p = procs_find(l, w->id);
 	unsigned queued, limit;
-	struct stat st;
-	int fd, awaits;
+	int fd, uses;
 
 	if (!p || !la->offer || la->plan.addressable || la->plan.expects_offer ||
 	    w->app->kind == KIND_SHARES || w->shown.listens)
 		return false;
 	fd = listener_fd(la->offer, worker_home(w), w->seat);
-	awaits = fstat(fd, &st) == 0 ? eventloop_awaits(w->pid, st.st_ino) : -1;
+	uses = inspect_use(w, la->offer, fd);
 	/* A worker that cannot be inspected may be a server, or a job that is exiting. */
-	if (awaits < 0 || queue_length(fd, &queued, &limit) < 0)
+	if (uses < 0 || queue_length(fd, &queued, &limit) < 0)
 		return w->startup.ignores_offer;
 	p->has_seen_queue |= queued > 0;
-	if (awaits > 0 || p->has_seen_queue)
-		return awaits == 0 && queued > 0;
+	if (uses > 0 || p->has_seen_queue)
+		return uses == 0 && queued > 0;
 	fd = steer_connect(fd, STEER_RAW + worker_home(w));
 	p->has_seen_queue = fd >= 0;
 	if (fd >= 0)

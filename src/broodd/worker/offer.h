@@ -24,8 +24,8 @@ void offer_review(struct loop *l, worker_id worker);
  * replaces it with the offered address. */
 void offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *address);
 
-/* Returns true if none of the worker's processes waits on such a socket, and a connection is still in its
- * queue. The first call makes that connection. */
+/* Returns true if none of the worker's processes waits on such a socket or holds a connection from it, and a
+ * connection is still in its queue. The first call makes that connection. */
 bool offer_is_ignored(struct loop *l, const struct worker *w);
 
 #endif

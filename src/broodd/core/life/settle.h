@@ -7,7 +7,8 @@
  * until it has been idle for the long time, too.
  *
  * Without steering, the samples show whether an idle worker ignores the offered socket. It then counts as a
- * job, but lingers until ready_timeout, because it may be a server that is waiting for something.
+ * job, but may be a server that is waiting for something. So it lingers until ready_timeout, and keeps the
+ * offer even after that.
  */
 #ifndef BROOD_CORE_SETTLE_H
 #define BROOD_CORE_SETTLE_H
