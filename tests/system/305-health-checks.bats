@@ -71,17 +71,17 @@ guards_deploys() {
 	guards_deploys "$PORT"
 }
 
-@test "it does so without steering, for a server that defers accept()" {
+@test "a probe stops it without steering, also if the server defers accept()" {
 	export BROOD_STEER_SWAP=no
 	guards_deploys "$PORT deferred"
 }
 
-@test "it does so on a UNIX socket" {
+@test "a probe stops it on a UNIX socket" {
 	guards_deploys "$T/web.sock"
 	grep -q 'Host: localhost' requests
 }
 
-@test "a readiness check does so on the UNIX socket of listen" {
+@test "a readiness check stops it on the UNIX socket of listen" {
 	guards_deploys "$T/web.sock" "listen = unix:$T/web.sock" 'ready = http:/'
 }
 
@@ -153,7 +153,7 @@ guards_deploys() {
 	stop_master
 }
 
-@test "there, a check that has never passed is only shown" {
+@test "on a shared socket, a check that has never passed is only shown" {
 	touch outage
 	start_web "$T/web.sock" 'probe = http:/' 'probe_interval = 100ms'
 	retry_until 60 awk '/User-Agent: brood/ { n++ } END { exit n < 20 }' requests

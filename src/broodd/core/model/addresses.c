@@ -25,7 +25,7 @@ addresses_contain(const struct addresses *at, const char *address)
 	return find_address(at, address) < at->len;
 }
 
-/* Those of Node.js workers are listed by path. */
+/* A Node.js worker's sockets are listed by path. */
 unsigned
 addresses_count_unix(const struct addresses *at)
 {
