@@ -16,6 +16,7 @@
 #define WAITS      503
 #define LISTENS_US (100 * MS)
 #define ACCEPTS_US (150 * MS)
+#define BUSY_US    (2 * SEC) /* of a new worker's life, in which the old one may be too busy */
 #define TIMEOUT_MS 20000
 
 void
@@ -45,7 +46,8 @@ checks_on_probe(struct sim *s, int i, enum probe_kind kind)
 	int status = kind == PROBE_HTTP ? p->launch->status : PASSES;
 
 	ev.probed.kind = kind;
-	ev.probed.has_timed_out = kind == PROBE_COMPARE && !s->checks.has_outage && chance(s, 30);
+	ev.probed.has_timed_out = kind == PROBE_COMPARE && !s->checks.has_outage && chance(s, 30) &&
+	                          s->now < p->born_at + BUSY_US;
 	ev.probed.status = ev.probed.has_timed_out           ? 0
 	                   : is_gate && s->checks.has_outage ? FAILS
 	                                                     : status;
