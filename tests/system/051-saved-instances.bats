@@ -488,7 +488,7 @@ is_ready() {
 	begin web
 	begin api
 	run -0 brood enable web
-	[[ $output == *"web: starts at boot"*"wrote $UNIT"* ]]
+	[[ $output == *"enabled web at boot"*"wrote $UNIT"* ]]
 	[ "$(tail -n 3 "$CALLS")" = $'daemon-reload\nenable brood.service\nstart brood.service' ]
 	grep -qx "ExecStart=-\"$top_builddir/.*brood\" start --all --timeout 90s" "$UNIT"
 	grep -qx "Environment=\"BROOD_STATE_DIR=$BROOD_STATE_DIR\"" "$UNIT"
@@ -498,7 +498,7 @@ is_ready() {
 	run -0 brood disable web
 	[ -e "$UNIT" ]
 	run -0 brood disable
-	[[ $output == *"api: does not start at boot"*"removed $UNIT"* ]]
+	[[ $output == *"disabled api at boot"*"removed $UNIT"* ]]
 	[ ! -e "$UNIT" ]
 	run -1 brood enable nobody
 	[[ $output == *'"nobody" is not saved'* ]]
@@ -537,9 +537,9 @@ is_ready() {
 @test "without systemd, enable says the line for cron and the command of a container" {
 	begin web
 	run -0 brood enable
-	[[ $output == *"web: starts at boot"*"@reboot BROOD_STATE_DIR="*"brood start --all"*"brood run -- badworker"* ]]
+	[[ $output == *"enabled web at boot"*"nothing starts at boot unless"*"@reboot BROOD_STATE_DIR="*"brood start --all"*"brood run -- badworker"* ]]
 	run -0 brood disable
-	[ "$output" = "web: does not start at boot" ]
+	[ "$output" = "disabled web at boot" ]
 }
 
 @test "start NAME: an instance that runs is named, with what to type" {

@@ -315,7 +315,7 @@ explain_cron(const struct saved_list *l)
 		add_foreground(&command, &l->items[0]);
 	else
 		str_add(&command, "brood run -- COMMAND, or broodd -c FILE");
-	printf("systemd is not running, so this needs the following line in `crontab -e`:\n  ");
+	printf("Without systemd, nothing starts at boot unless this line is in `crontab -e`:\n  ");
 	term_put(stdout, str_text(&line));
 	printf("\nIn a container, run the program as the container's command:\n  ");
 	term_put(stdout, str_text(&command));
@@ -377,8 +377,7 @@ mark(const struct cli *cli, struct saved_list *l, bool on)
 		if (saved_enable(&l->items[i], on, &f) < 0)
 			return cli_fail_done(cli, &f);
 		if (!cli->json)
-			printf(
-			    "%s: %s at boot\n", l->items[i].name, on ? "starts" : "does not start");
+			printf("%s %s at boot\n", on ? "enabled" : "disabled", l->items[i].name);
 	}
 	return CLI_OK;
 }
