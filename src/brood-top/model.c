@@ -13,6 +13,9 @@
 #include "lib/client/overview.h"
 #include "lib/client/term.h"
 
+/* Below this percentage, a clock tick or two would decide the order of the rows. */
+#define IDLE_CPU 2
+
 /* Counters of a worker or an app, which only grow. */
 struct top_seen {
 	pid_t pid; /* of an app: its master's */
@@ -90,7 +93,7 @@ compare(const void *a, const void *b, void *arg)
 	const struct top_row *x = a, *y = b;
 	const struct top_model *m = arg;
 	double by[TOP_ORDER_MAX] = {
-	    [TOP_BY_CPU] = y->cpu - x->cpu,
+	    [TOP_BY_CPU] = x->cpu < IDLE_CPU && y->cpu < IDLE_CPU ? 0 : y->cpu - x->cpu,
 	    [TOP_BY_MEMORY] = (double)y->memory_bytes - (double)x->memory_bytes,
 	    [TOP_BY_RESTARTS] = (double)(y->restarts - x->restarts),
 	    [TOP_BY_REQUESTS] = y->requests - x->requests,

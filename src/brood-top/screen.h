@@ -21,6 +21,7 @@ enum screen_wish {
 struct screen {
 	size_t selected, first; /* rows: with the cursor, at the top */
 	bool types; /* the filter is being typed */
+	bool shows_help; /* until the next key */
 	enum screen_wish asked; /* waits for y; WISH_NONE = nothing does */
 	uint64_t chosen_app; /* a hash of the app that the user has selected; 0 = none */
 	int chosen_slot;

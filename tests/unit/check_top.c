@@ -94,6 +94,17 @@ START_TEST(rows_have_an_order_and_a_filter)
 }
 END_TEST
 
+START_TEST(idle_rows_keep_their_places)
+{
+	look(100 * SEC, 100, 0);
+	ck_assert_str_eq(model.rows[0].app, "bot");
+	look(102 * SEC, 120, 0);
+	ck_assert_str_eq(model.rows[0].app, "bot");
+	look(104 * SEC, 220, 0);
+	ck_assert_str_eq(model.rows[0].app, "web");
+}
+END_TEST
+
 START_TEST(workers_have_rows_of_their_own)
 {
 	model.by_worker = true;
@@ -150,6 +161,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, unknown_figures_are_blank);
 	tcase_add_test(t, rates_are_those_since_the_last_look);
 	tcase_add_test(t, rows_have_an_order_and_a_filter);
+	tcase_add_test(t, idle_rows_keep_their_places);
 	tcase_add_test(t, workers_have_rows_of_their_own);
 }
 
