@@ -185,6 +185,22 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "a socket's group that the user does not belong to is named, with the remedy" {
+	need_root
+	open_to_all
+	install -d -o 65534 -g 65534 "$T/nobody"
+	write_conf << END
+[app:web]
+command = $(command -v badworker)
+directory = /
+listen = unix:$T/nobody/web?group=root
+END
+	sed -i "s,^run_dir.*,run_dir = $T/nobody," "$CONF"
+	chmod 0644 "$CONF"
+	refused 77 "cannot set the socket's group to root: add the master's user to that group" \
+		setpriv --reuid 65534 --regid 65534 --clear-groups broodd -c "$CONF"
+}
+
 @test "N3 an address that is not ours is refused, at start and at reload" {
 	for address in 192.0.2.1 '[2001:db8::1]'; do
 		web_conf "listen = $address:$PORT"

@@ -248,6 +248,10 @@ bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, c
 		error = -errno;
 		(void)unlink(pinned);
 		fd_close(&fd);
+		if (error == -EPERM && spec->group && (spec->uid == (uid_t)-1 || spec->uid == geteuid()))
+			return err_set(e, error, "%s: cannot set the socket's group to %s: add the "
+			    "master's user to that group, log in again and restart the master",
+			    spec->path, spec->group);
 		return err_set(e, error,
 		    "%s: cannot change the socket's owner to uid %d, gid %d: %s", spec->path,
 		    (int)spec->uid, (int)spec->gid, strerror(-error));

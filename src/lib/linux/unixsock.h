@@ -18,6 +18,7 @@ struct unixsock_spec {
 	mode_t mode;			/* the file has it from its first instant */
 	uid_t uid;			/* -1 = ours; also accepted as the owner of a stale file */
 	gid_t gid;			/* -1 = ours */
+	const char *group;		/* its name, for messages; may be NULL */
 	bool test_live;			/* connect to a file that is there before calling it stale */
 	bool make_directory; /* make the last directory of path, mode 0755, if it is missing */
 	const char *long_hint;		/* remedy for a path of over 107 bytes */
