@@ -203,6 +203,10 @@ setup() {
 	run -0 ctl reload
 	[ "$(get /healthz)" = ok ]
 	[ "$(pids)" != "$before" ]
+	[[ $(found web cost) == "the fastest worker"* ]]
+	ctl scale web 1
+	doctor
+	[ "$(found web cost)" = '`brood probe` is unavailable' ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
