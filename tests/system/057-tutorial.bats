@@ -149,6 +149,8 @@ enter_sandbox() {
 	[[ $output == LOGGING*"rotated files"*MASTER*"As under LOGGING"* ]]
 	run -0 brood help restart
 	[[ $output == "usage: brood restart"* ]]
+	run -0 brood help probe
+	[[ $output == *'`brood help conf.probe`'* ]]
 	run -0 brood help conf.restart
 	[[ $output == *"restart = on-failure"* ]]
 }
