@@ -679,15 +679,19 @@ watch = *.js"
 
 @test "kill -9 during a canary's hold: the other workers wait, and a canary that dies fails the rollout" {
 	web
+	replaced=$(worker 0)
 	other=$(worker 1)
 	ctl reload --canary 1 --hold 10m --no-wait
 	retry_until 20 keeper_knows hold_until_us
 	replace_master
 	retry_until 20 count_is 1 "the new version .* for [0-9]*m" "$LOG"
 	[ "$(worker 1)" = "$other" ]
+	retry_until 20 ended "$replaced" # while it stands by, it would take its slot back
 	kill -KILL "$(worker 0)"
 	has_failed() { ctl events --json | grep -q rollout_failed; }
 	retry_until 20 has_failed
+	[ "$(slot 0 .drained)" = true ]
+	ctl resume web
 	retry_until 20 app_runs 1
 	[ "$(worker 1)" = "$other" ]
 	shut_down
