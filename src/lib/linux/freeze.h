@@ -1,8 +1,9 @@
 /*
- * freeze: keeps processes from running for a fraction of a millisecond, with SIGSTOP and SIGCONT.
+ * freeze: pauses processes with SIGSTOP and SIGCONT. The caller decides for how long.
  *
  * While the master moves an accept queue (lib/reuseport/queue.h), the socket is not listening. A process that
- * called accept(2) at that moment would get EINVAL, which most servers treat as fatal.
+ * called accept(2) at that moment would get EINVAL, which most servers treat as fatal. That pause takes a fraction
+ * of a millisecond. One that lets another worker get a test connection can take tens of milliseconds.
  */
 #ifndef BROOD_SYS_FREEZE_H
 #define BROOD_SYS_FREEZE_H

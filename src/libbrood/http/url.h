@@ -23,7 +23,7 @@ struct url {
 int url_parse(const char *text, struct url *ret);
 /* Returns the path and query of a request target. "*" yields "//", which only a catch-all route matches. */
 const char *url_path(const char *target);
-/* Decodes percent escapes into buf, and terminates it. Returns their number, or -ENOSPC. */
+/* Decodes percent escapes into buf, and terminates it. Returns the decoded length in bytes, or -ENOSPC. */
 int url_decode(const char *at, const char *end, bool is_query, char *buf, size_t size);
 
 static inline int

@@ -1,6 +1,7 @@
 /*
- * evidence: what a worker has shown. This is the second of the gate's three questions (readiness.h).
- * The answer depends only on the worker's events, and it only grows.
+ * evidence: what a worker has shown. This is the second question of the gate (readiness.h).
+ * The answer depends only on the worker's events. A connection that it has accepted stops counting
+ * if that socket turns out to have been a port test.
  *
  * A slot remembers the evidence of its workers, because their successors have to show it too. Each
  * slot keeps its own, since a program may listen or report in one slot only. The evidence belongs

@@ -1,6 +1,6 @@
 /*
- * requirement: what a worker must show before it is ready. This is the first of the gate's three
- * questions (readiness.h). The answer follows from the configuration, and from what the workers that
+ * requirement: what a worker must show before it is ready. This is the first question of
+ * the gate (readiness.h). The answer follows from the configuration, and from what the workers that
  * it replaces have shown:
  *
  *   requirement       applies
