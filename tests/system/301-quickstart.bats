@@ -40,6 +40,20 @@ suite_skips() {
 	[ ! -e apt-calls ]
 }
 
+@test "it works when it is given to sh, and says so if bash is missing" {
+	local shell
+
+	suite_skips "unavailable: root"
+	for shell in sh 'bash --posix'; do
+		# shellcheck disable=SC2086 # several words
+		run -0 $shell tree/contrib/quickstart check
+		[[ $output == *"1 passed"* ]]
+	done
+	! sh -c '[ -n "$BASH_VERSION" ]' || return 0
+	run -1 env PATH="$T/bin" /bin/sh tree/contrib/quickstart check
+	[[ $output == *"needs bash"* ]]
+}
+
 @test "a missing find is installed, and a user who cannot install it gets the command" {
 	local tool command
 
