@@ -1,7 +1,7 @@
 # masters.bash: starts, reloads and stops an app of four workers with default settings. A row names its master:
 #
-#	PROGRAM-WAY	under brood. PROGRAM is node (node:http), asyncio or serial (servers.py). WAY is
-#			bare (brood start), listen (brood start -l) or file (brood start -c)
+#	PROGRAM-WAY	under brood. PROGRAM is node (node:http), or asyncio, serial or gunicorn (servers.py).
+#			WAY is bare (brood start), listen (brood start -l) or file (brood start -c)
 #	cluster		the Node program under a minimal primary that uses the cluster module
 #	pm2		the Node program in PM2's cluster mode; only if pm2 is in PATH
 #	gunicorn	a WSGI app with gunicorn's default workers
@@ -21,6 +21,7 @@ start_brood() {
 	local command=(python3 servers.py "$1") options=(-i long -a web -n 4)
 
 	[ "$1" != node ] || command=(node http.cjs)
+	[ "$1" != gunicorn ] || command=(gunicorn --bind "127.0.0.1:$PORT" servers:wsgi)
 	case $2 in
 	bare) brood start "${options[@]}" -- "${command[@]}" ;;
 	listen) brood start "${options[@]}" -l "127.0.0.1:$PORT" -- "${command[@]}" ;;
@@ -49,8 +50,10 @@ start_row() {
 	esac > "$T/log" 2>&1 && until_true 60 has_four "$1"
 }
 
+# The processes that serve requests. Under brood, each gunicorn has one child that does.
 workers() {
 	case $1 in
+	gunicorn-*) worker_pids | xargs -r -n 1 pgrep -P ;;
 	*-*) worker_pids ;;
 	*) children_of_master | xargs -n 1 ;;
 	esac
