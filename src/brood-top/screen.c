@@ -25,14 +25,6 @@
 #define DETAIL_MIN     10 /* lines that the details keep, if that leaves the table half as many */
 #define LOG_MIN        3
 
-static const char help[] = "Up, Down, k, j  select a row\n"
-                           "c, m, n, r, s   sort by CPU, memory, name, restarts or requests\n"
-                           "w               switch between apps and workers\n"
-                           "/               filter by name; Esc clears the filter\n"
-                           "l, Enter        follow the app's log\n"
-                           "L, R            reload or restart the app, after confirmation\n"
-                           "q               quit\n\nPress any key but q to return to the list.";
-
 static const short colours[TINT_MAX] = {
     [TINT_GOOD] = COLOR_GREEN, [TINT_WARN] = COLOR_YELLOW, [TINT_BAD] = COLOR_RED};
 
@@ -272,12 +264,10 @@ screen_draw(struct screen *s, const struct top_model *m, const struct top_detail
 		    m->rows[s->selected].app);
 	else if (s->types)
 		put("/%s_  (Enter: done, Esc: all)", m->filter);
+	else if (s->shows_help)
+		put("sort: c CPU  m memory  n name  r restarts  s requests    Up, Down select");
 	else
 		put("q quit  ? help  cmnrs sort  w workers  / filter  l logs  L reload  R restart");
-	if (s->shows_help) {
-		(void)erase();
-		(void)draw_lines(help, 0, 0, LINES);
-	}
 	(void)refresh();
 }
 
@@ -381,10 +371,7 @@ screen_read(struct screen *s, struct top_model *m, int ms)
 		return WISH_DRAW;
 	if (key == 'q' || key == 'Q')
 		return WISH_QUIT;
-	if (s->shows_help || key == '?') {
-		s->shows_help = !s->shows_help;
-		return WISH_NONE;
-	}
+	s->shows_help = key == '?' && !s->shows_help;
 	if ((key == 'l' || key == '\n' || key == KEY_ENTER) && s->selected < m->len)
 		return WISH_LOGS;
 	return take_key(s, m, key) ? WISH_DRAW : WISH_NONE;

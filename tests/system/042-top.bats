@@ -53,9 +53,8 @@ has_ended() {
 	# Ctrl-C also reaches the shell, and dash would exit without the trap.
 	terminal new-session -d -x 110 -y 20 "trap : INT; PATH=/usr/bin:/bin '$top_builddir/brood' top; echo \$? > code"
 	retry_until 20 shows "*brood top*2 apps*web*ready*2/2*"
-	type_keys "*sort by CPU, memory*" '?'
-	type_keys "*brood top*by CPU*" m
-	type_keys "*by name*bot *web *" n
+	type_keys "*m memory  n name*" '?'
+	type_keys "*by name*bot *web *q quit*" n
 	type_keys "*bot.0*web.0*web.1*" w
 	type_keys '*names with "we"*web.0*web.1*' / w e Enter
 	retry_until 20 hides "*bot.0*"
