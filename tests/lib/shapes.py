@@ -119,6 +119,9 @@ STATUS = {
     "started": TIME, "uptime_ms": COUNT, "config": TEXT, "directory": TEXT, "run_dir": TEXT,
     "state": one_of("running stopping"), "cpus": COUNT, "limits_memory": BOOL,
     "limits_cpu?": BOOL,
+    "needed_releases?": List({"release": TEXT}),
+    "last_deploy?": {"time": TIME, "command": one_of("deploy reload rollback"), "release?": TEXT,
+                     "outcome": one_of("running ok failed unknown")},
     "apps": List(APP),
     # of brood status without a name; the protocol does not have it
     "stopped?": List(TEXT),

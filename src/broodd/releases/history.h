@@ -38,6 +38,8 @@ void history_on_action(struct loop *l, const struct action *a);
 
 /* Returns a new array of the entries, oldest first, or NULL. arg is the loop. */
 json_t *history_to_json(void *arg);
+/* Returns what anybody may know of the last deploy, reload or rollback, or NULL. arg is the loop. */
+json_t *history_last_deploy(void *arg);
 /* Returns a new reference for the snapshot, or NULL if the next master needs nothing. */
 json_t *history_save(const struct loop *l);
 /* Adds requests to a core that is about to be restored, so that running entries get their outcome. */
