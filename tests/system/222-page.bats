@@ -161,11 +161,11 @@ look_once() {
 		"$PICTURES-$1" "$T/profile-$1" > "$T/seen"
 }
 
-@test "the headline reports a link to a rejected release, and a scheduled job's failed run" {
+@test "the headline reports a failed deploy and a rejected release, and blames a job only for a failed run" {
 	need chromium node
-	mkdir -p releases/{1,2}
+	mkdir -p releases/{1,'<img src=x>'}
 	echo 'exec brood-hello' > releases/1/web.sh
-	echo 'exit 1' > releases/2/web.sh
+	echo 'exit 1' > 'releases/<img src=x>/web.sh'
 	ln -s releases/1 current
 	write_conf << END
 [app:web]
@@ -181,11 +181,18 @@ schedule = 0 3 1 1 *
 listen = 127.0.0.1:$HTTP
 END
 	start_master
-	ln -sfn releases/2 current
+	retry_until 20 page_has '[.apps[].state] == ["ready", "scheduled"]'
+	look_once well
+	[[ $(seen '.views[0].text') == *"All 2 apps are running."* ]]
+
+	ln -sfn 'releases/<img src=x>' current
 	run -1 ctl deploy web
 	retry_until 20 page_has '.apps[0] | .state == "ready" and .rejected_release'
+	retry_until 20 page_has '.last_deploy | .outcome == "failed" and keys == ["command", "outcome", "release", "time"]'
 	look_once rejected
-	[[ $(seen '.views[0].text') == *"web: the link points to release 2, which was rejected"* ]]
+	[[ $(seen '.views[0].text') == *"web: the link points to release <img src=x>, which was rejected"* ]]
+	[[ $(seen '.views[0].text') == *"Last deploy, "*" ago: failed (release <img src=x>)"* ]]
+	[ "$(seen '.views[0].foreign')" = 0 ]
 	[[ $(seen '.views[0].text') != *healthy* ]]
 
 	ctl run-now backup || true
