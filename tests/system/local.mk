@@ -155,6 +155,7 @@ long_plain_system_tests = \
 	tests/system/330-alert-recipes.bats \
 	tests/system/324-direct-node.bats \
 	tests/system/231-hosts-migration.bats \
+	tests/system/233-recipe-deploy-script.bats \
 	tests/system/192-recipe-php.bats \
 	tests/system/111-recipe-asyncio.bats \
 	tests/system/242-max-cpu.bats \
