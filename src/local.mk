@@ -42,7 +42,7 @@ HELPERS_LIBS = src/helpers/libhelpers.a $(SYS_LIBS)
 CONF_LIBS = src/lib/conf/libconf.a $(CMDLINE_LIBS) $(INIH_LIBS)
 CORE_LIBS = src/broodd/core/libcore.a src/broodd/core/model/libmodel.a $(CONF_LIBS)
 API_LIBS = src/broodd/api/libapi.a $(CORE_LIBS)
-OUTPUT_LIBS = src/broodd/output/liboutput.a $(HELPERS_LIBS) $(PROTO_LIBS) $(UV_LIBS)
+OUTPUT_LIBS = src/broodd/output/liboutput.a $(HELPERS_LIBS) $(CONF_LIBS) $(UV_LIBS)
 MASTER_LIBS = src/broodd/libmaster.a src/broodd/control/libcontrol.a \
 	src/broodd/balance/libbalance.a src/broodd/worker/libworker.a \
 	src/broodd/launch/liblaunch.a src/broodd/listener/liblistener.a \

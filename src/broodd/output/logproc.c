@@ -166,11 +166,12 @@ logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, stru
 	char *to_service[] = {"broodd", "--log-service",
 	    (char *)(uintptr_t)logservice_to_string(p->sink->service), NULL};
 	int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	bool follows_module = p->set->module.is_module && rotation_is_unset(&p->sink->rotation);
 	int standard = p->sink->standard;
 	const int fds[3] = {input, standard > 0 ? standard : null_fd, p->complaints[1]};
 	int err = null_fd < 0 ? -errno : 0;
 
-	rotation_to_argument(&p->sink->rotation, rotation);
+	rotation_to_argument(follows_module ? &p->set->module : &p->sink->rotation, rotation);
 	if (err == 0)
 		err = spawn_helper(
 		    p->sink->service ? to_service : to_file, p->set->host->environ, fds, ret);

@@ -17,6 +17,7 @@ struct stat;
 struct logfiles {
 	const char
 	    *path; /* of the current file, in the working directory; must outlive the struct */
+	const char *infix; /* between PATH and the number */
 	unsigned keep; /* full files that are kept; 0 = none */
 	pid_t gzip; /* 0 = not running */
 	unsigned at; /* the file that gzip reads: its number, and its inode */

@@ -28,7 +28,9 @@ int logwriter_make_directory(const char *path, struct err *e);
  *
  * When the file is full (lib/log/rotation.h), it is put aside and a new one begun, between two lines.
  * The new file gets the mode, owner and group of the old one. If the disk is full, the oldest rotated
- * files are removed, but never the current one. A file that was moved or deleted is created again. */
+ * files are removed, but never the current one. A file that was moved or deleted is created again.
+ *
+ * Under pm2-logrotate, rotated files are called PATH.brood.N, so that those of logrotate are left alone. */
 int logwriter_main(const char *path, const struct rotation *rotation);
 
 #endif

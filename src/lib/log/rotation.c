@@ -84,10 +84,8 @@ rotation_settle(const struct rotation *r, bool own_file)
 {
 	struct rotation settled = *r;
 
-	if (r->automatic) {
-		settled.automatic = false;
+	if (r->automatic)
 		settled.bytes = own_file ? OWN_FILE_BYTES : 0;
-	}
 	return settled;
 }
 
@@ -101,7 +99,7 @@ bool
 rotation_equal(const struct rotation *a, const struct rotation *b)
 {
 	return a->automatic == b->automatic && a->bytes == b->bytes && a->period == b->period &&
-	       a->keep == b->keep && a->compress == b->compress;
+	       a->keep == b->keep && a->compress == b->compress && a->is_module == b->is_module;
 }
 
 /* mktime() puts a day beyond the end of the month, and an hour that the clock skips, right. */
@@ -128,8 +126,8 @@ rotation_period_end(enum rotation_period period, int64_t now_s)
 void
 rotation_to_argument(const struct rotation *r, char *buf)
 {
-	(void)snprintf(buf, ROTATION_ARGUMENT_MAX, "%" PRIu64 ":%d:%u:%d", r->bytes, (int)r->period,
-	    r->keep, r->compress);
+	(void)snprintf(buf, ROTATION_ARGUMENT_MAX, "%" PRIu64 ":%d:%u:%d%s", r->bytes,
+	    (int)r->period, r->keep, r->compress, r->is_module ? ":pm2" : "");
 }
 
 int
@@ -151,6 +149,7 @@ rotation_from_argument(const char *text, struct rotation *ret)
 	*ret = (struct rotation){.bytes = values[0],
 	    .period = (enum rotation_period)values[1],
 	    .keep = (unsigned)values[2],
-	    .compress = values[3] == 1};
-	return rest ? -EINVAL : 0;
+	    .compress = values[3] == 1,
+	    .is_module = rest != NULL};
+	return rest && strcmp(rest, "pm2") != 0 ? -EINVAL : 0;
 }

@@ -23,6 +23,9 @@ struct str;
 #define SAVEDFILE_HISTORY  ".history"
 #define SAVEDFILE_RELEASES ".releases"
 
+/* The settings of pm2-logrotate, from rotation_to_argument(), for the hash of a PM2_HOME. */
+#define SAVEDFILE_LOGROTATE "/pm2.%llx.logrotate"
+
 /* These functions set out->failed when out of memory. run_dir is the directory the user gave, or NULL. */
 void savedfile_add_directory(struct str *out);
 void savedfile_add_path(struct str *out, const char *run_dir, const char *name, const char *ending);
