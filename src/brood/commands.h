@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
 struct cli;
 struct target;
@@ -41,6 +42,8 @@ int cmd_attach(const struct cli *cli, struct target *t);
 /* why.c, describe.c */
 int cmd_why(const struct cli *cli, struct target *t);
 int cmd_describe(const struct cli *cli, struct target *t);
+/* Returns "VERSION PATH" for the Node.js that a worker or its descendant runs, as a new string, or NULL. */
+json_t *describe_node(const struct cli *cli, pid_t worker);
 
 /* deploy.c */
 int cmd_apply(const struct cli *cli, struct target *t);

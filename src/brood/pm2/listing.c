@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "brood/commands.h"
 #include "brood/pm2/call.h"
 #include "lib/client/member.h"
 #include "lib/linux/cred.h"
@@ -124,6 +125,9 @@ pm2_describe(struct pm2_call *c)
 			(void)json_array_insert_new(rows, k,
 			    json_pack(
 			        "[sO]", lines[k][0], json_object_get(pm2_env_of(w), lines[k][1])));
+		(void)json_array_append_new(
+		    rows, json_pack("[so]", "node.js version",
+		              describe_node(&c->cli, (pid_t)number_of(pm2_shown(w), "pid"))));
 		print_grid(rows, false);
 	}
 	json_decref(workers);
