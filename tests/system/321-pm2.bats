@@ -276,7 +276,8 @@ serves() {
 	A=shell pm2 restart web
 	has_variable web A=file
 	A='sh$ell' LINE=shell SLOT=7 pm2 restart web --update-env
-	B=shell LINE=shell SLOT=7 pm2 reload web --update-env
+	B=shell C=file LINE=shell SLOT=7 run -0 pm2 reload web --update-env
+	[[ $output == *"--update-env takes B from this shell"* ]]
 	pm2 restart web
 	for variable in 'A=sh$ell' B=shell C=file LINE=line SLOT=0; do
 		has_variable web "$variable"
@@ -445,4 +446,126 @@ serves() {
 	apps 'name: "job" +'
 	run -1 pm2 start apps.json
 	[[ $output == *apps.json:1:* ]]
+}
+
+# talker NAME: starts an app that copies the FIFO NAME.in to logs/out.log
+talker() {
+	mkfifo "$1.in"
+	pm2 start "cat <> $1.in" -n "$1" -o logs/out.log
+}
+
+# say NAME FROM TO: has that app print these numbers, in lines of 1 kB
+say() {
+	seq -f "%.0f $(printf %01000d 0)" "$2" "$3" > "$1.in"
+}
+
+# keeps FROM TO: the log and its rotated files have each of these numbers once, and no other
+keeps() {
+	diff -q <(zcat -f logs/out.log logs/out.log.brood.* | grep -oE '[0-9]+ 0{1000}$' | cut -d ' ' -f 1 |
+		sort -n) <(seq "$1" "$2")
+}
+
+has_said() {
+	zcat -f logs/out.log* | grep -E "(^| )$1 0" > /dev/null
+}
+
+@test "pm2-logrotate applies to running apps that share a file, and loses no line" {
+	talker a
+	talker b
+	say a 1 200
+	retry_until 10 keeps 1 200
+	running=$(pm2 pid | xargs)
+	pm2 set pm2-logrotate:max_size 64K
+	pm2 set pm2-logrotate:compress true
+	run -0 pm2 install pm2-logrotate
+	[[ $output == *"64K daily, keep 30, compressed"* ]]
+	pm2 set pm2-logrotate:retain 500
+	say a 201 2000 &
+	say b 2001 4000
+	wait $!
+	retry_until 20 keeps 1 4000
+	retry_until 10 compgen -G 'logs/out.log.brood.*.gz'
+	lists .pid "$running"
+}
+
+@test "pm2-logrotate prunes only its own files, and lasts until it is uninstalled" {
+	mkdir logs
+	touch logs/{out.log.1,out.log.2.gz,out.log.3,out__2020-01-01_00-00-00.log}
+	pm2 install pm2-logrotate
+	pm2 set pm2-logrotate:max_size 100K
+	pm2 set pm2-logrotate.retain 1
+	for setting in 'dateFormat YYYY' 'max_size huge' 'rotateInterval @weekly'; do
+		# shellcheck disable=SC2086 # two words
+		run -0 pm2 set pm2-logrotate:$setting
+		[[ $output == *"no exact equivalent"*100K* ]]
+	done
+	run -0 pm2 set pm2-logrotate:rotateInterval '0 0 * * * *'
+	[[ $output == *"100K hourly"* && $output != *equivalent* ]]
+	talker a
+	pm2 save
+	pm2 kill
+	pm2 resurrect
+	say a 1 500
+	retry_until 10 has_said 500
+	[ "$(LC_ALL=C ls logs)" = "$(printf '%s\n' out.log{,.1,.2.gz,.3,.brood.1} out__2020-01-01_00-00-00.log)" ]
+	[ "$(stat -c %s logs/out.log)" -le 102400 ]
+	pm2 uninstall pm2-logrotate
+	say a 501 800
+	retry_until 10 has_said 800
+	[ "$(stat -c %s logs/out.log)" -gt 300000 ]
+}
+
+@test "reloadLogs succeeds without apps, and reopens a file that was moved" {
+	pm2 reloadLogs
+	talker a
+	mv logs/out.log logs/old.log
+	pm2 reloadLogs
+	retry_until 10 test -e logs/out.log
+}
+
+@test "sendSignal reaches running workers, and reset starts their counts over" {
+	echo 'trap "echo got \$NODE_APP_INSTANCE" USR2; echo "up $NODE_APP_INSTANCE"; while :; do sleep 0.1; done' > idle.sh
+	pm2 reset all
+	apps 'name: "web", instances: 2' 'name: "off"'
+	pm2 start apps.json
+	pm2 stop off
+	retry_until 10 has_logged web 'up 0'
+	retry_until 10 has_logged web 'up 1'
+	pm2 sendSignal SIGUSR2 1
+	retry_until 10 has_logged web 'got 1'
+	run -1 has_logged web 'got 0'
+	pm2 sendSignal SIGUSR2 all
+	retry_until 10 has_logged web 'got 0'
+	run -1 pm2 sendSignal SIGNOTHING web
+	run -1 pm2 sendSignal SIGUSR2 absent
+	run -1 pm2 reset absent
+	pm2 restart web
+	pm2 reset 0
+	lists .pm2_env.restart_time '0 1 0'
+	pm2 reset all
+	pm2 restart web
+	lists .pm2_env.restart_time '1 1 0'
+}
+
+@test "describe shows the Node.js that runs, whatever is in PATH now" {
+	need node
+	expected=$(node -p 'process.versions.node + " " + process.execPath')
+	echo 'setInterval(() => {}, 1000)' > queue.ts
+	command -v bun > /dev/null && skip "Bun is installed"
+	run -0 pm2 start queue.ts idle.sh
+	[[ $output == *"needs Node.js 22.18"* ]]
+	mock node 'echo v1.2.3'
+	[[ $(pm2 describe queue) == *"node.js version │ $expected "* ]]
+	[[ $(brood describe queue) == *"Node.js  "*" $expected"* ]]
+	[[ $(pm2 describe idle && brood describe idle) != *ode.js* ]]
+}
+
+@test "no hint advises a mode that the app already has" {
+	need node curl
+	write_bot
+	echo '{apps: [{name: "bot", script: "bot.js", exec_mode: "cluster", execute_command: true, env: {RELEASE: 1}}]}' > apps.json
+	pm2 start apps.json
+	retry_until 20 serves 1
+	run -0 pm2 reload bot
+	[[ $output != *"fork mode"* ]]
 }

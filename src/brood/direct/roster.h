@@ -12,6 +12,7 @@
  *	home		roster_hash_home() of their PM2_HOME
  *	scripts		app -> the absolute path of its script
  *	assigned	the variables that their commands set, each with true
+ *	mode_noted	true if a note has said why exec_mode is not honored
  *	flags		the one-app file that `pm2 start SCRIPT` made
  */
 #ifndef BROOD_DIRECT_ROSTER_H

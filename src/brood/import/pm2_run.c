@@ -50,8 +50,12 @@ guess_interpreter(const struct pm2 *p, const char *script)
 		    import_in_path(p->im, "python3") != PATH_NONE)
 			return "python3";
 		if (strcmp(dot, ".ts") == 0 && import_in_path(p->im, "bun") == PATH_NONE &&
-		    import_in_path(p->im, "node") != PATH_NONE && !pm2_get_variable(p, "PATH"))
+		    import_in_path(p->im, "node") != PATH_NONE && !pm2_get_variable(p, "PATH")) {
+			if (p->im->is_direct)
+				NOTE(p, "script", NULL,
+				    "without Bun, a .ts file needs Node.js 22.18 or later");
 			return "node";
+		}
 		return known[i].interpreter;
 	}
 	if (kind == PATH_NONE && name == script) {
@@ -269,6 +273,8 @@ pm2_read_mode(struct pm2 *p)
 	if (mode && asks && !p->cluster)
 		NOTE(p, "exec_mode", "no action needed; workers = N starts N copies",
 		    "PM2's cluster mode is only for Node.js scripts, and this is not one");
+	else if (mode && !asks && word_begins(mode, "cluster") && p->im->is_direct)
+		NOTE(p, "exec_mode", NULL, "has no effect with execute_command");
 	p->cluster = p->cluster && asks;
 }
 

@@ -13,6 +13,7 @@
 #include "brood/direct/roster.h"
 #include "brood/pm2/call.h"
 #include "brood/resolve.h"
+#include "brood/start/conffile.h"
 #include "brood/start/served.h"
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
@@ -199,10 +200,14 @@ deploy_with_flags(struct pm2_call *c, const json_t *app)
 
 /* Appends the shell's NAME=VALUE entries that replace a variable of the app's file. As in PM2, an assignment in
  * the command still wins. brood 0.5.0 did not record the assignments, so its apps keep all these variables.
- * Every shell has a PATH, and a worker that calls pm2 has its own PORT, so neither is meant for the app. */
+ * Every shell has a PATH, and a worker that calls pm2 has its own PORT, so neither is meant for the app.
+ * A shell's PORT or HOSTNAME can move the site, so the names of those that change are appended to `changed`. */
 static void
-add_overrides(const char *text, const struct words *shell, struct words *out)
+add_overrides(const char *text, const struct words *shell, struct words *out, struct str *changed)
 {
+	struct conf *conf =
+	    conffile_load_source((struct conf_source){.path = "", .text = text}, NULL);
+	const struct conf_app *app = conf && conf->apps_len > 0 ? conf->apps[0] : NULL;
 	json_t *memo = roster_parse_memo(text), *assigned = json_object_get(memo, "assigned");
 	struct words given = {0};
 
@@ -210,6 +215,7 @@ add_overrides(const char *text, const struct words *shell, struct words *out)
 		conf_text_list_given(text, &given);
 	for (size_t k = 0; k < given.len; k++) {
 		const char *name = given.items[k];
+		size_t before = out->len;
 
 		if (json_object_get(assigned, name) || strcmp(name, "PATH") == 0)
 			continue;
@@ -217,9 +223,14 @@ add_overrides(const char *text, const struct words *shell, struct words *out)
 			if (word_begins(shell->items[i], name) &&
 			    shell->items[i][strlen(name)] == '=')
 				words_add(out, shell->items[i]);
+		for (size_t i = 0; app && out->len > before && i < app->env_len; i++)
+			if (strcmp(app->env[i].name, name) == 0 &&
+			    strcmp(app->env[i].value, out->items[before] + strlen(name) + 1) != 0)
+				str_addf(changed, "%s%s", changed->len > 0 ? ", " : "", name);
 	}
 	out->failed |= given.failed || shell->failed;
 	words_free(&given);
+	conf_unref(conf);
 	json_decref(memo);
 }
 
@@ -229,7 +240,7 @@ replace_target(const struct cli *cli, struct target *t)
 {
 	struct words shell = {0}, overrides = {0};
 	struct conf_edit edit = {.keeps_inherited = true};
-	struct str old = {0}, text = {0};
+	struct str old = {0}, text = {0}, changed = {0};
 	struct cli restart = *cli;
 	struct err e;
 	int code;
@@ -237,8 +248,12 @@ replace_target(const struct cli *cli, struct target *t)
 	if (cli->update_env && !target_is_down(t)) {
 		served_get_text(&t->instance, &old);
 		foreign_add_passable(&shell, environ);
-		add_overrides(str_text(&old), &shell, &overrides);
+		add_overrides(str_text(&old), &shell, &overrides, &changed);
 	}
+	if (changed.len > 0)
+		cli_hint(cli,
+		    "%s: --update-env takes %s from this shell; to undo that, reload the file",
+		    t->name, str_text(&changed));
 	edit.environ = (const char *const *)shell.items;
 	edit.variables = (const char *const *)overrides.items;
 	restart.verb = verb_find("restart");
@@ -255,6 +270,7 @@ replace_target(const struct cli *cli, struct target *t)
 	words_free(&overrides);
 	words_free(&shell);
 	str_free(&old);
+	str_free(&changed);
 	str_free(&text);
 	return code;
 }
@@ -374,6 +390,7 @@ pm2_advise_cluster_mode(struct pm2_call *c, uint64_t since_ms)
 
 	for (size_t i = 0; (w = json_array_get(c->workers, i)); i++)
 		if (json_is_true(json_object_get(w, "binds")) &&
+		    !json_object_get(json_object_get(w, "flags"), "instances") &&
 		    number_of(pm2_env_of(w), "restart_time") > 0 &&
 		    number_of(pm2_env_of(w), "pm_uptime") >= (json_int_t)since_ms &&
 		    is_listening(w) && pm2_mark_advised(c, text_of(w, "name")))

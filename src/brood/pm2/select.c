@@ -102,9 +102,7 @@ pm2_group(const json_t *workers)
 		if (!json_object_get(by_app, key))
 			(void)json_object_set_new(by_app, key, json_object());
 		slots = json_object_get(by_app, key);
-		(void)snprintf(
-		    key, sizeof(key), "%s.%d", text_of(w, "name"), (int)number_of(w, "slot"));
-		(void)json_object_set_new(slots, key, json_copy(w));
+		(void)json_object_set_new(slots, text_of(w, "key"), json_copy(w));
 	}
 	json_object_foreach(by_app, app, slots)
 	{

@@ -3,7 +3,7 @@
  * next to the saved instances:
  *
  *	version	1
- *	ids	instance -> APP.SLOT -> [id, restarts last seen, starts among them, was stopped]
+ *	ids	instance -> APP.SLOT -> [id, restarts last seen, how many of them are not shown, was stopped]
  *	next	the next id
  *	saved	the apps that were enabled when they were deleted, each with true
  *	advised	the apps that have had the advice about fork mode, each with true; may be missing
@@ -138,6 +138,24 @@ pm2_mark_advised(struct pm2_call *c, const char *name)
 	return close_state(c, &s, code) == CLI_OK && is_new;
 }
 
+int
+pm2_reset(struct pm2_call *c)
+{
+	json_t *workers = json_array(), *w, *entry;
+	int code = strcmp(*c->operands, "all") == 0 ? json_array_extend(workers, c->workers)
+	                                            : pm2_select(c, c->operands, workers);
+	struct pm2_state s;
+
+	code |= open_state(c, &s);
+	for (size_t i = 0; (w = json_array_get(workers, i)); i++) {
+		entry = json_object_get(
+		    json_object_get(s.ids, text_of(w, "instance")), text_of(w, "key"));
+		(void)json_array_set(entry, 2, json_array_get(entry, 1));
+	}
+	json_decref(workers);
+	return close_state(c, &s, code);
+}
+
 /* Gives the worker its stored id or the next one, and returns its new entry. A master counts a start after a
  * stop as a restart, but PM2 does not, so those are subtracted. */
 static json_t *
@@ -164,12 +182,9 @@ update_worker(struct pm2_state *s, const json_t *worker, json_t *stored)
 static void
 assign_id(struct pm2_state *s, json_t *worker, json_t *ids, json_t *sorted)
 {
-	const char *instance = text_of(worker, "instance");
+	const char *instance = text_of(worker, "instance"), *key = text_of(worker, "key");
 	size_t at = json_array_size(sorted);
-	char key[96];
 
-	(void)snprintf(
-	    key, sizeof(key), "%s.%d", text_of(worker, "name"), (int)number_of(worker, "slot"));
 	if (!json_object_get(ids, instance))
 		(void)json_object_set_new(ids, instance, json_object());
 	(void)json_object_set_new(json_object_get(ids, instance), key,
