@@ -480,11 +480,12 @@ has_said() {
 	run -0 pm2 install pm2-logrotate
 	[[ $output == *"64K daily, keep 30, compressed"* ]]
 	pm2 set pm2-logrotate:retain 500
-	say a 201 2000 &
+	say a 201 201
+	retry_until 10 test -e logs/out.log.brood.1.gz
+	say a 202 2000 &
 	say b 2001 4000
 	wait $!
 	retry_until 20 keeps 1 4000
-	retry_until 10 compgen -G 'logs/out.log.brood.*.gz'
 	lists .pid "$running"
 }
 
