@@ -32,6 +32,8 @@ cause_find_slot(const json_t *error, char ret[CAUSE_SLOT_SIZE])
 	else if (json_object_get(data, "slot"))
 		(void)snprintf(ret, CAUSE_SLOT_SIZE, "%.48s.%d", text_of(data, "app"),
 		    (int)number_of(data, "slot"));
+	else
+		(void)snprintf(ret, CAUSE_SLOT_SIZE, "%.48s", text_of(data, "app"));
 }
 
 bool

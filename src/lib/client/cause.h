@@ -10,7 +10,7 @@
 
 #define CAUSE_SLOT_SIZE 64
 
-/* Fills ret with the slot, such as "web.2", that a JSON-RPC error object is about, or with "". */
+/* Fills ret with the slot, such as "web.2", that a JSON-RPC error object is about, or else with its app or "". */
 void cause_find_slot(const json_t *error, char ret[CAUSE_SLOT_SIZE]);
 /* Returns true if the worker of an exit record was ended for its memory use. */
 bool cause_is_memory(const json_t *obituary);
