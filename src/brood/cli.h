@@ -80,9 +80,6 @@ struct instance_scope cli_scope(const struct cli *cli);
 /* When an operation that begins now has to be over (monotonic microseconds; 0: never). */
 uint64_t cli_deadline_us(const struct cli *cli, uint64_t default_ms);
 
-/* "web: 4/4 ready (312 ms)", from an app object of a status result. */
-void cli_print_app(const struct cli *cli, const json_t *app);
-
 /* "web: 4/4 ready, on *:8080": the state of an app in a status or describe result. It names the app's release
  * unless that is the directory `implied`. */
 void cli_print_app_state(const struct cli *cli, const json_t *app, const char *implied);

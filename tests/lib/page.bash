@@ -11,7 +11,7 @@
 #	  shows progress in lines that a terminal overwrites.
 #	- "..." is any text, and any lines where it stands alone.
 #	- A number with a unit or with more than one digit, the number of a slot and a time in ms are any
-#	  number. Blanks are any number of blanks.
+#	  number. A time that ends a line may have any unit. Blanks are any number of blanks.
 #	- An error of curl is any error of curl.
 #	- "^C" is typed when the lines before it have appeared.
 # A command that only looks is repeated for at most 30 s until it prints that. A command below which
@@ -46,7 +46,7 @@ page_split() {
 page_patterns() {
 	sed -E -e '/^ *\.\.\.$/d' -e 's/[][\\.*^$+?(){}|]/\\&/g' \
 		-e 's/^curl: .*/curl: .*/' -e 's/(\\\.){3}/.*/g' \
-		-e 's/[0-9]+ ms/[0-9].*/g' \
+		-e 's/[0-9]+ ms/[0-9].*/g' -e 's/[0-9]+\\\.[0-9]s(\\\))?$/[0-9].*/' \
 		-e 's/[0-9]([0-9A-Za-z%]|\\\.[0-9])+/[0-9][0-9A-Za-z.%]*/g' \
 		-e 's/([a-z])\\\.[0-9]( |:|$)/\1\\.[0-9]\2/g' \
 		-e 's/ +/ +/g' -e 's/^/^ */' -e 's/$/ *$/'

@@ -104,7 +104,7 @@ sent_reminder() {
 
 	# Add a nightly job, and try it.
 	run -0 brood start -a backup --schedule "0 3 * * *" -- sh -c "echo saved >> '$T/backups'"
-	[[ $output == *"backup: scheduled ("* ]]
+	[[ $output == *"backup: scheduled" ]]
 	are scheduled backup
 	run -0 brood run-now backup
 	retry_until 20 test -s backups

@@ -198,6 +198,7 @@ traffic() {
 	echo 500 > "$T/status"
 	run -0 ctl reload web
 	[[ $output == *"warning: "*" were 5xx"*"brood rollback web"* ]]
+	ctl events --json | grep -q '"errors_rose"'
 }
 
 @test "a probation that answers 5xx fails, even if the master is killed in between" {

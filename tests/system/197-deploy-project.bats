@@ -137,7 +137,7 @@ started() {
 	brood deploy
 	pids=$(brood pid db)
 	run -0 brood deploy
-	[[ $output == *"keep    db: unchanged, and redeploy = no"* ]]
+	[[ $output == *"; keeping db (unchanged)"* ]]
 	brood reload
 	[ "$(brood pid db)" = "$pids" ]
 	brood deploy db

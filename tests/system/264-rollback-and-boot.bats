@@ -263,7 +263,7 @@ stop_unit() {
 	release 2
 	cd releases/2
 	run -0 brood deploy
-	[[ $output == *"keep    db"*"pruning that release deletes"* ]]
+	[[ $output == *"keeping db"* && $output == *"pruning that release deletes"* ]]
 	reboot
 	await_exec "$(brood pid db)"
 	[ "$(readlink "/proc/$(brood pid db)/cwd")" = "$(realpath ../1)" ]

@@ -62,7 +62,7 @@ guards_deploys() {
 	echo new > release
 	write_conf < <(printf '%s\n' "${KEYS[@]}")
 	run -0 ctl reload web
-	[[ $output != *"health check"* ]]
+	[[ $output != *warning* && ${lines[-1]} == "web: 2/2 ready, health check passed ("* ]]
 	retry_until 60 answer_is new
 	stop_master
 }
@@ -90,6 +90,8 @@ guards_deploys() {
 	echo 503 > release
 	run -0 ctl reload web
 	[[ $output == *"warning: continuing although web.0 fails its health check (503 X)"* ]]
+	[[ $output != *"although web.1"* && $output != *"check passed"* ]]
+	ctl events --json | grep -q '"probe_doubtful"'
 	echo 302 > release
 	run -0 ctl reload web
 	[ "$(grep -c 'warning: .*redirect (302)' <<< "$output")" = 1 ]

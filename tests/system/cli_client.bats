@@ -272,7 +272,7 @@ json() {
 	run brood reload -v
 	[ "$status" -eq 0 ]
 	[[ ${lines[0]} == "web.0: starting"* ]]
-	[[ ${lines[-1]} =~ ^"web: 2/2 ready ("[0-9]+" ms)"$ ]]
+	[[ ${lines[-1]} =~ ^"web: 2/2 ready ("[0-9.]+(" ms"|s)")"$ ]]
 	fake failing bad
 	run brood reload -i bad
 	[ "$status" -eq 1 ]
@@ -376,7 +376,7 @@ json() {
 		echo "{\"event\":{\"app\":\"true\",\"slot\":0,\"text\":\"ready\",\"event\":\"worker_ready\"}}" >&$fd
 		echo "{\"ready\":true,\"pid\":$$,\"name\":\"true\"}" >&$fd
 		grep -c . "$conf" > /dev/null'
-	ODD=$'a\nb' run brood start -- true
+	ODD=$'a\nb' run brood start -v -- true
 	[ "$status" -eq 0 ]
 	[[ $output == *"true.0: ready"*"true: ready (pid"* ]]
 	[ "$(stat -c %a "$RUN_DIR/true.conf")" = 600 ]

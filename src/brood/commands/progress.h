@@ -1,6 +1,6 @@
 /*
- * progress: events of an operation under way, shown as they come: a line per slot that is
- * rewritten on a terminal, a line per event elsewhere, nothing with --json.
+ * progress: events of an operation under way: a line per slot that is rewritten on a terminal, warnings
+ * and long waits everywhere, a line per event with --verbose, nothing with --json.
  */
 #ifndef BROOD_CLI_PROGRESS_H
 #define BROOD_CLI_PROGRESS_H
@@ -16,6 +16,12 @@ struct progress *progress_new(const struct cli *cli); /* NULL without memory: sh
 /* Says that the user starts a program without an address, so that the master may wait for a port that never
  * comes. NULL p is fine. */
 void progress_doubt_port(struct progress *p);
+/* Shows a plan. In one line, it waits for the first event that names the release. NULL p is fine. */
+void progress_show_plan(struct progress *p, const json_t *plan);
+/* Returns an object for each app that had events, by name, or NULL. It has a count for each event's name,
+ * "took_us", "unchecked" if a worker got ready by anything but `ready = http:`, and "own_release" if the
+ * plan has named another one. */
+const json_t *progress_seen(const struct progress *p);
 void progress_free(struct progress *p);
 /* Shows the event or the line of a step's output in a notification's parameters, or in a line from
  * --ready-fd. Other messages are ignored. NULL p is fine. */
@@ -24,7 +30,7 @@ void progress_show_message(struct progress *p, const json_t *message);
 bool progress_step_wrote(const struct progress *p, const struct str *words);
 /* Empties the last words of a failure if they would only repeat the lines above them. NULL p is fine. */
 void progress_drop_repeated(const struct progress *p, struct str *words);
-/* Shows the failures that progress_show() has held back, except those that error names. Call this
+/* Shows the warnings and failures that were held back, except those that error names. Call this
  * before printing the outcome; error is its message, or "" on success. NULL p is fine. */
 void progress_finish(struct progress *p, const char *error);
 /* Call this before each wait for an event; arg is a struct progress, or NULL. If no event has come for a while, it

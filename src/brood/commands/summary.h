@@ -1,0 +1,29 @@
+/*
+ * summary: the lines that open and close a change: its plan, each app's outcome, and the last line.
+ */
+#ifndef BROOD_CLI_SUMMARY_H
+#define BROOD_CLI_SUMMARY_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct cli;
+struct client;
+struct str;
+
+/* Returns true if the command reports outcomes instead of events: start, deploy, reload, restart or
+ * rollback, without --verbose or --dry-run. */
+bool summary_is_brief(const struct cli *cli);
+/* Appends "deploying release 42 to web and api". release is a directory, or "" if unknown. */
+void summary_add_plan(
+    struct str *out, const struct cli *cli, const json_t *plan, const char *release);
+/* Prints "web: 4/4 ready (312 ms)" for each app in the array, and the total time if there is a plan
+ * or more than one app. seen comes from progress_seen(), and may be NULL. */
+void summary_print_apps(const struct cli *cli, struct client *client, const json_t *apps,
+    const json_t *seen, bool has_plan);
+/* Prints the last line of a failed change: what failed, what is running now, and then advice.
+ * client is NULL if the master has exited. */
+void summary_print_failure(
+    const struct cli *cli, struct client *client, const char *cause, const char *advice);
+
+#endif

@@ -1,0 +1,109 @@
+# A deploy reports outcomes, and -v reports events.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	export NO_COLOR=1
+	mkdir -p releases/{1,2}
+	echo 'echo >&3; exec sleep 600' | tee releases/{1,2}/{web,jobs} > /dev/null
+	ln -s releases/1 current
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# app NAME [KEY...]: prints a section
+app() {
+	printf '%s\n' "[app:$1]" "command = sh $1" "directory = $T/current" 'workers = 2' 'listen = none' \
+		'min_uptime = 1ms' "${@:2}"
+}
+
+# A slow machine adds lines that say what the command is waiting for.
+outcomes() {
+	grep -v '^waiting for ' <<< "$output" | sed -E 's/[0-9.]+( ms|s|m[0-9]+s)(\)?)$/TIME\2/'
+}
+
+@test "a good deploy prints its plan, the release command's output and a line for each app" {
+	write_conf < <(
+		app web 'ready = fd:3' 'release = echo migrated'
+		app jobs 'ready = fd:3' 'after = web'
+		printf '%s\n' '[app:cleanup]' 'command = true' 'schedule = 0 3 1 1 *'
+	)
+	brood deploy
+	ln -sfn releases/2 current
+	run -0 brood deploy
+	diff - <(outcomes | grep -v '^jobs: starts once') <<- END
+		deploying release 2 to web, jobs and cleanup
+		web: running the release command (release 2)
+		web | migrated
+		web: 2/2 ready, no port (TIME)
+		jobs: 2/2 ready, no port (TIME)
+		cleanup: scheduled
+		deployed in TIME
+	END
+	run -0 brood deploy -v
+	[[ $output == *"reload  web"*"web.1: ready after"* ]]
+}
+
+@test "a warning appears once, with all the apps that it applies to" {
+	echo 'exec sleep 600' | tee releases/1/{web,jobs} > /dev/null
+	write_conf < <(app web; app jobs)
+	run -0 brood deploy
+	[ "$(grep -c 'assuming it is ready' <<< "$output")" = 1 ]
+	grep -Eq '^(web, jobs|jobs, web): .*assuming it is ready' <<< "$output"
+}
+
+@test "a failed deploy ends with what failed, what is running and what to run next" {
+	write_conf < <(app web 'ready = fd:3'; app jobs 'ready = fd:3' 'after = web')
+	brood deploy
+	echo 'echo no such table >&2; exit 3' > releases/2/web
+	ln -sfn releases/2 current
+	run -1 brood deploy
+	[[ $output == *"| no such table"* ]]
+	[[ ${lines[-1]} == *"deploy failed (web.0: exit 3); running: web 2/2 on release 1, "*"brood why web.0"* ]]
+}
+
+@test "only a deploy from another directory speaks of rolling back" {
+	write_conf < <(app web 'ready = fd:3' 'probation = 1h')
+	# brood notices a change to the program's own file, but not to one that it loads.
+	cp releases/1/web releases/1/code
+	echo '. ./code' | tee releases/{1,2}/web > /dev/null
+	brood deploy
+	# One new worker crashes during the probation, after the last old one has exited.
+	cat > releases/2/code <<- 'END'
+		echo >&3
+		mkdir crashed || exec sleep 600
+		while kill -0 "$(cat ../../old)"; do sleep 0.1; done
+		exit 3
+	END
+	brood pid web.1 > old
+	ln -sfn releases/2 current
+	run -1 brood deploy
+	[[ $output == *"web: rolling back"* ]]
+	ln -sfn releases/1 current
+	cp releases/2/code releases/1/code
+	brood pid web.1 > old
+	run -1 brood deploy
+	run ! grep -E 'roll(ing|ed) back' <<< "$output"
+}
+
+@test "a long drain and an aborted worker each name a remedy" {
+	echo 'trap "" TERM; echo >&3; exec sleep 600' > releases/1/web
+	write_conf < <(app web 'ready = fd:3' 'stop_timeout = 1s' 'abort_signal = KILL')
+	brood deploy
+	run -0 brood restart web
+	[ "$(grep -c 'aborting it.*stop_group = yes' <<< "$output")" = 1 ]
+	sed -i 's/= 1s$/= 1h/' "$CONF"
+	brood deploy
+	pids=$(brood pid web)
+	brood restart web > said 2>&1 3>&- &
+	retry_until 60 grep -q 'waiting for web.*--no-wait.*stop_signal.*drain = self' said || late=1
+	sed -i 's/^trap "" TERM; //' releases/1/web
+	# shellcheck disable=SC2086
+	kill -KILL $pids
+	wait $!
+	[ -z "${late-}" ]
+}
