@@ -569,4 +569,17 @@ has_said() {
 	retry_until 20 serves 1
 	run -0 pm2 reload bot
 	[[ $output != *"fork mode"* ]]
+	echo 'throw new Error("already running")' > bot.js
+	run -1 pm2 reload bot
+	[[ $output == *"already running"* && $output != *"run twice"* ]]
+}
+
+@test "a cluster-mode script that only launches the server is told to use fork mode" {
+	need node
+	echo "require('net').createServer().listen($PORT, '127.0.0.1', () => process.send('ready'))" > server.js
+	echo "require('child_process').fork('server.js').on('message', m => process.send(m))
+		.on('exit', code => process.exit(code))" > bot.js
+	pm2 start bot.js -i 1 --wait-ready --listen-timeout 60000
+	run -1 pm2 reload bot
+	[[ $output == *"use fork mode"* && $output != *handover* ]]
 }
