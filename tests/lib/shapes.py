@@ -77,10 +77,13 @@ FINDINGS = List({
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
 CLIENTS = {"connected": COUNT, "queued?": COUNT, "queued_ms?": COUNT, "unanswered?": COUNT, "unanswered_ms?": COUNT}
-LOGGED = {"line": TEXT, "time": TIME, "count": COUNT}
+LOGGED = {"line": TEXT, "time": TIME, "count": COUNT, "release?": TEXT}
 OWN_LOGGED = {"line": TEXT, "time?": TIME, "count": COUNT}
 DETAILS = {
     "files?": Map({"last_error?": OWN_LOGGED, "log": List(OWN_LOGGED)}),
+    "statuses?": Map(COUNT),
+    "warning?": {"time": TIME, "event": TEXT, "text": TEXT},
+    "deploy?": {"time": TIME, "command": TEXT, "outcome": TEXT, "app?": TEXT, "release": TEXT, "cause?": TEXT},
     "omitted_files?": COUNT, "unresponsive_files?": Map(BOOL),
     "unix_clients?": {"connected": COUNT, "queued": COUNT}, "watch?": {"time": TIME, "count": COUNT, "text": TEXT},
     "last_error?": LOGGED, "log": List(LOGGED), "clients?": CLIENTS,
@@ -100,6 +103,7 @@ APP = {
     "connections?": COUNT, "connections_total?": COUNT,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
     "at_memory_limit?": BOOL, "no_autostart?": BOOL, "down?": maybe(one_of("booting retrying failed")),
+    "rejected_link?": {"file": TEXT, "target": TEXT}, "exits_cleanly?": BOOL,
     "crashes_often": BOOL, "last_success": maybe(TIME),
     "rollout": one_of("none waiting forward verifying back"),
     "balance": one_of("shared kernel even sticky cpu dispatch"),
@@ -132,7 +136,7 @@ OBITUARY = {
     "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
     "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT, "has_stack?": BOOL,
 }
-EXIT = {**OBITUARY, "last_output?": TEXT}
+EXIT = {**OBITUARY, "release?": TEXT, "last_output?": TEXT}
 REQUEST = {"request": TEXT, "at_ms_ago": COUNT, "slot": COUNT, "generation": COUNT}
 HISTORY = {
     "at_ms_ago": COUNT, "pid": COUNT, "generation": COUNT, "what": one_of("worker slot"),
