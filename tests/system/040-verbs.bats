@@ -789,5 +789,7 @@ why_has() {
 	retry_until 60 why_has 'last replaced .*max_memory'
 	brood ls | grep -q 'hit its memory limit'
 	why_has '^running: fat, thin$'
+	run -0 brood why fat
+	[[ $output == *max_memory* && $output != *"Reason for the stop"* ]]
 	run -0 brood shutdown --all
 }

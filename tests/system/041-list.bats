@@ -132,7 +132,7 @@ END
 	[[ ${lines[0]} == "bot: last crash "*"killed by SIGKILL" ]]
 	[ "${lines[1]}" = "running: bot, web, queue" ]
 	run -0 brood why -i main
-	[ "${lines[0]}" = "running: web, queue" ]
+	[ "$output" = 'running: web, queue; `brood why APP` has the details' ]
 	run -64 brood why --json
 }
 

@@ -97,6 +97,72 @@ master_is_not() {
 	stop_master
 }
 
+@test "a link to a rejected release is reported once, with a command that repairs it" {
+	mkdir -p "my app"/releases/{1,2}
+	ln -s releases/1 "my app/current"
+	echo 'echo "ERROR no such column"' > "my app/releases/2/app.sh"
+	echo 'exec sleep 1000' | tee -a "my app"/releases/{1,2}/app.sh
+	keys=$'command = sh app.sh\ndirectory = my app/current\nlisten = none\nready = delay:100ms'
+	start_app "$keys"$'\n[app:queue]\nworkers = 1\n'"$keys"
+	ln -sfn releases/2 "my app/current"
+	ctl deploy
+	retry_until 30 why_has '^shop: last error .* ago: ERROR no such column'
+	why_has '^deployed .* ago \(release 2\)$'
+	ctl rollback
+	why_has '^shop: last error .* ago \(release 2\): ERROR no such column'
+	why_has '^running: shop, queue$'
+	why_has '^rolled back .* ago \(release 1\)$'
+	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
+	for command in why ls; do
+		run -0 ctl $command
+		[ "$(grep -c rejected <<< "$output")" = 1 ]
+		[[ $output == *"shop, queue: the link"* ]]
+	done
+	eval "$(grep -o 'ln -sfn[^`]*' <<< "$output")"
+	[ "my app/current" -ef "my app/releases/1" ]
+	await_findings
+	stop_master
+}
+
+@test "a worker that keeps exiting with 0 is not said to crash" {
+	start_app "command = sleep 1
+listen = none
+ready = delay:10ms
+restart_delay = 10ms"
+	retry_until 60 why_has '^shop: exits often$'
+	retry_until 30 why_has '^shop: last exit '
+	stop_master
+}
+
+@test "why sums up healthy apps in one line, and reports a failing check and unusual statuses" {
+	mkfifo lines
+	start_app "command = sh -c 'echo WARN overcommit is off; exec cat <> lines'
+listen = none
+probe = exec:test ! -e sick
+probe_interval = 1s
+probe_failures = 1000
+[app:api]
+command = sleep 1000
+workers = 1
+listen = none"
+	seq -f 'GET /%g 200 1 ms' 20 > lines
+	retry_until 30 shop_says 'last minute: 20 x 200$'
+	shop_says overcommit
+	ctl reload api
+	run -0 ctl why
+	[[ ${#lines[@]} == 1 && $output == *"; api: reloaded "* && $output != *overcommit* ]]
+	seq -f '"GET /%g HTTP/1.1" 429 0' 10 > lines
+	retry_until 30 why_has '^shop: .*last minute: 20 x 200, 10 x 429$'
+	touch sick
+	retry_until 30 why_has '^shop: brood warned .*: health check test failed'
+	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
+	stop_master
+}
+
+shop_says() {
+	without_leak_check ctl why shop | grep -E -- "$1"
+}
+
 @test "a waiting request and an old crash are details, not findings" {
 	start_server
 	curl -s "http://127.0.0.1:$PORT/hang" 3>&- &
@@ -201,7 +267,7 @@ blames_exit_1() {
 	start_app "command = sh app.sh
 listen = none
 ready = exec:test ! -e broken"
-	why_has '^running: shop$'
+	why_has '^running: shop; '
 	echo 'exit 3' | tee broken > app.sh
 	run_failing ctl deploy shop
 	shown_everywhere 'the version on disk failed to start'
@@ -222,7 +288,7 @@ workers = 1
 listen = none
 probe = exec:true"
 	send_requests 1
-	retry_until 30 why_has '^no problems: shop, checked$'
+	retry_until 30 why_has '^no problems: shop, checked; '
 	stop_master
 }
 

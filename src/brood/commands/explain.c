@@ -9,6 +9,7 @@
 #include "brood/cli.h"
 #include "brood/lastwords.h"
 #include "brood/resolve.h"
+#include "lib/client/diagnosis.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/target.h"
@@ -68,15 +69,16 @@ explain_print_exit(const struct cli *cli, const json_t *refusals, const json_t *
 	                       !overview_app_is_step(app);
 	bool shortens = t->live && rows_used > 0;
 	const json_t *refusal;
-	char ago[48], clock[32], buf[32], pid[24];
+	char ago[48], clock[32], buf[32], pid[24], release[64];
 	struct str line = {0};
 
 	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 	when_format(text_of(o, "time"), clock, sizeof(clock));
 	(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(o, "pid"));
 	rows_used +=
-	    term_printf(t, "  ", "%s.%lld %s %s (%s), %s after starting%s", text_of(o, "app"),
-	        (long long)number_of(o, "slot"), expected ? "exited" : "crashed", ago, clock,
+	    term_printf(t, "  ", "%s.%lld%s %s %s (%s), %s after starting%s", text_of(o, "app"),
+	        (long long)number_of(o, "slot"), diagnosis_release_of(o, release),
+	        diagnosis_is_crash(o) ? "crashed" : "exited", ago, clock,
 	        age_text(number_of(o, "uptime_ms"), buf), lacks_readiness ? ", never ready" : "");
 	if (cli->verbose)
 		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));

@@ -13,6 +13,7 @@
 
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "lib/client/diagnosis.h"
 #include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
@@ -330,11 +331,14 @@ list_print(const struct cli *cli, const struct instance_list *l)
 	    {"READY", true, false}, {"PORT", true, false}, {"RESTARTS", true, false},
 	    {"UPTIME", true, false}, {"CPU", true, false}, {"MEMORY", true, false}};
 	static const char *const spare[] = {"CPU", "RESTARTS", "UPTIME", "BOOT", "INSTANCE", NULL};
-	struct wanted want = find_wanted(cli, l);
+	struct str links = {0};
+	struct wanted want;
 	const json_t *app;
 	size_t n = 8, k;
 	struct table *tb;
 
+	diagnosis_take_links(&links, l->items, l->len);
+	want = find_wanted(cli, l);
 	if (want.boot)
 		columns[n++] = (struct column){"BOOT", false, false};
 	if (want.user)
@@ -358,6 +362,8 @@ list_print(const struct cli *cli, const struct instance_list *l)
 		}
 	}
 	table_print(tb);
+	(void)fputs(str_text(&links), stdout);
+	str_free(&links);
 	cli_print_more(cli);
 }
 

@@ -6,17 +6,23 @@
 #define BROOD_COMMANDS_WHYDETAILS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct instance;
 struct port_sockets;
+struct str;
 struct term;
 
 /* Sets why["details"] (FINDINGS in brood(1)) for app, which is part of in->status. Leaves out what cannot be
  * read. deadline_us must not be 0. */
 void whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
     const struct port_sockets *sockets, uint64_t deadline_us);
-/* Prints the details that neither a finding nor a crash already shows. Returns the number of rows. */
+/* Returns true if a detail suggests trouble. The others, such as startup messages, are normal for a healthy app. */
+bool whydetails_have_clue(const json_t *why, const json_t *app);
+/* Appends an escaped "APP: deployed 40s ago (release 42)" or the like for the detail "deploy". app may be "". */
+void whydetails_add_deploy(struct str *out, const char *app, const json_t *deploy);
+/* Prints the other details that neither a finding nor a crash already shows. Returns the number of rows. */
 size_t whydetails_print(const struct term *t, const json_t *why, const json_t *app);
 
 #endif
