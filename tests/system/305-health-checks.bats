@@ -51,9 +51,15 @@ answer_is() {
 	done
 }
 
+is_ready_twice() {
+	[ "$(app_field .ready)" = 2 ]
+}
+
 # guards_deploys ADDRESS [KEY...]: only the bad release gets a short timeout.
 guards_deploys() {
 	start_web "$1" 'probe = http:/' 'probe_interval = 1s' 'probe_failures = 2' "${@:2}"
+	retry_until 60 is_ready_twice
+	run -1 grep 'no check reached it' "$LOG"
 	echo 500 > release
 	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready_timeout = 4s')
 	run -1 ctl reload web
