@@ -60,7 +60,7 @@ kill_with_keeper() {
 	for project in shop blog; do
 		release $project 1
 		run -0 deploy $project
-		[[ $output == *"using ./brood.conf"* ]]
+		[[ $output == *"deploying release 1 to $project"* ]]
 		serves $project 1
 	done
 	[ "$(brood ls --json | jq -c '[.apps[] | [.name, .instance]]')" = '[["blog","blog"],["shop","brood"]]' ]
