@@ -19,6 +19,7 @@ MODE  normal          answers as a healthy master of one app, "web", with two sl
       two             has two apps, "web" and "v1.2"
       adhoc           made by brood start -- COMMAND
       oom             has events about children that the OOM killer took
+      probed=VERSION  is that version, and reports a rollout of an app with a health check
       evil            has control characters in all it says
 It ends when it is told to shut down, or by a signal.
 """
@@ -124,7 +125,8 @@ class Client:
     def hello(self, request, params):
         if MODE == "refuse":
             raise Failure(-32077, "uid 65534 may not control this master")
-        return {"protocol": int(VALUE) if MODE == "protocol" else 1, "version": evil("9.9.9"),
+        return {"protocol": int(VALUE) if MODE == "protocol" else 1,
+                "version": VALUE if MODE == "probed" else evil("9.9.9"),
                 "name": NAME, "pid": os.getpid(), "role": "admin", "adhoc": MODE == "adhoc",
                 "unknown_member": [1, 2, 3]}
 
@@ -150,6 +152,8 @@ class Client:
         out.update(config={evil("command"): "node server.js", "workers": "2"},
                    metrics=[{"name": "jobs_total", "type": "counter", "labels": "", "value": 5}],
                    last_deaths=[obituary()])
+        if MODE == "probed":
+            out.update(config={"probe": "http:/", "ready": "auto"}, monitored=True)
         return out
 
     def why(self, request, params):
@@ -166,6 +170,8 @@ class Client:
     def operation(self, request, params):
         if not params.get("wait", True):
             return {"accepted": True}
+        if MODE == "probed":
+            self.progress(request, event(0, "generation 7 -> 8", name="rollout_started"))
         self.progress(request, event(0, "starting", name="worker_starting"))
         self.progress(request, event(0, "ready after 14 ms"))
         if MODE == "failing":

@@ -56,6 +56,41 @@ outcomes() {
 	grep -Eq '^(web, jobs|jobs, web): .*assuming it is ready' <<< "$output"
 }
 
+@test "a first start names the port that the kernel chose" {
+	run -0 brood start -a web -l 127.0.0.1:0 --set ready=delay:1ms -- sleep 600
+	[[ $output == *"web: serves 127.0.0.1:"[1-9]* ]]
+}
+
+@test "the plan does not claim to deploy an app that stays stopped" {
+	write_conf < <(app web 'ready = fd:3'; app jobs 'autostart = no')
+	run -0 brood deploy
+	[[ $output == *"deploying "*"web; leaving jobs stopped"* ]]
+}
+
+@test "restarting one worker says that it gets the old release" {
+	write_conf < <(app web 'ready = fd:3' | sed "s|= sh web|= sh $T/current/web|")
+	brood deploy
+	ln -sfn releases/2 current
+	run -0 brood restart web.0
+	[[ $output == *"new processes get $T/releases/1"* ]]
+}
+
+@test "a first deploy that fails after its release command does not deny that it ran" {
+	echo 'echo no such table >&2; exit 3' > releases/1/web
+	write_conf < <(app web 'ready = fd:3' 'release = true')
+	run -1 brood deploy
+	[[ ${lines[-1]} == *"deploy failed ("*"); nothing is left running; "* ]]
+}
+
+@test "a failed brood pm2 reload calls itself a reload" {
+	need node
+	echo 'process.send("ready"); setInterval(() => {}, 1000)' > bot.js
+	brood pm2 start bot.js -i 1 --wait-ready --listen-timeout 60000
+	echo 'process.exit(3)' > bot.js
+	run -1 brood pm2 reload bot
+	[[ ${lines[-1]} == *"reload failed (bot.0"* ]]
+}
+
 @test "a failed deploy ends with what failed, what is running and what to run next" {
 	write_conf < <(app web 'ready = fd:3'; app jobs 'ready = fd:3' 'after = web')
 	brood deploy

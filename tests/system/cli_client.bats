@@ -267,6 +267,15 @@ json() {
 	[ "$status" -eq 0 ]
 }
 
+@test "a master that reports only that a health check exists is not said to have passed it" {
+	fake probed=0.6.0
+	run -0 brood reload -i web
+	[[ $output == "web: 2/2 ready, health check passed ("* ]]
+	fake probed=0.5.0 old
+	run -0 brood reload -i old
+	[[ $output == "web: 2/2 ready ("* ]]
+}
+
 @test "progress and a last line on success; reason, last words and a hint on failure" {
 	fake
 	run brood reload -v

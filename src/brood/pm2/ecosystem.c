@@ -307,6 +307,7 @@ replace_workers(struct pm2_call *c, const char *const *words)
 			code |= deploy_with_flags(c, app);
 		else
 			(void)json_array_append(unchanged, app);
+	verb.name = c->cli.stop_first ? "restart" : "reload";
 	verb.run = replace_target;
 	code |= pm2_run_verb(c, &verb, unchanged);
 	json_decref(unchanged);
