@@ -112,6 +112,17 @@ START_TEST(a_date_in_the_future_hides_no_other_line)
 	write_record(2, time(NULL) + 3000000, "INFO");
 	write_record(0, time(NULL), "ERROR");
 	ck_assert_ptr_nonnull(json_object_get(find_error(), "time"));
+	write_record(2, time(NULL) + 3000000, "INFO");
+	ck_assert_ptr_nonnull(find_error());
+}
+END_TEST
+
+START_TEST(a_date_in_the_past_revives_no_old_error)
+{
+	write_record(0, time(NULL) - 4000, "ERROR");
+	write_record(0, time(NULL), "INFO");
+	write_record(0, time(NULL) - 9000, "INFO");
+	ck_assert_ptr_null(find_error());
 }
 END_TEST
 
@@ -134,6 +145,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, only_recent_errors_count_in_any_time_zone);
 	tcase_add_test(tc, an_error_long_after_the_last_timestamp_has_no_time);
 	tcase_add_test(tc, a_date_in_the_future_hides_no_other_line);
+	tcase_add_test(tc, a_date_in_the_past_revives_no_old_error);
 	tcase_add_test(tc, only_the_end_is_read_and_binary_data_is_left_out);
 	tcase_set_timeout(tc, 120);
 }
