@@ -82,7 +82,7 @@ OWN_LOGGED = {"line": TEXT, "time?": TIME, "count": COUNT}
 DETAILS = {
     "files?": Map({"last_error?": OWN_LOGGED, "log": List(OWN_LOGGED)}),
     "statuses?": Map(COUNT),
-    "warning?": {"time": TIME, "event": TEXT, "text": TEXT},
+    "warning?": {"time": TIME, "event": TEXT, "text": TEXT, "count": COUNT},
     "deploy?": {"time": TIME, "command": TEXT, "outcome": TEXT, "app?": TEXT, "release": TEXT, "cause?": TEXT},
     "omitted_files?": COUNT, "unresponsive_files?": Map(BOOL),
     "unix_clients?": {"connected": COUNT, "queued": COUNT}, "watch?": {"time": TIME, "count": COUNT, "text": TEXT},

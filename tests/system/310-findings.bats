@@ -159,6 +159,43 @@ listen = none"
 	stop_master
 }
 
+@test "a scanner's 404s and one failed check stay out of the summary" {
+	mkfifo lines
+	touch once
+	start_app "command = sh -c 'exec cat <> lines'
+listen = none
+ready = delay:10ms
+probe = exec:sh -c '! rm once'
+probe_interval = 1s"
+	retry_until 30 shop_says 'health check sh failed'
+	retry_until 30 why_has '^no problems: shop; '
+	printf 'GET /%d 200 1 ms\n' {1..10} > lines
+	printf 'GET /%d 404 1 ms\n' {1..40} > lines
+	retry_until 30 shop_says '40 x 404$'
+	why_has '^no problems: shop; '
+	printf 'GET /%d 404 1 ms\n' {1..60} > lines
+	retry_until 30 why_has ' 100 x 404$'
+	stop_master
+}
+
+@test "a health check does not vouch for a connection that the summary omits" {
+	start_server "[app:job]
+command = bash -c 'exec 9<> /dev/tcp/127.0.0.1/$PORT; exec sleep 1000'
+workers = 1
+listen = none
+after = shop
+ready = delay:100ms
+probe = exec:true
+probe_interval = 1s"
+	job_is_checked() {
+		without_leak_check ctl status --json job | json_holds '.apps[0].monitored' &&
+			without_leak_check ctl why job | grep '1 connection to'
+	}
+	retry_until 30 job_is_checked
+	why_has 'running: [a-z, ]*job'
+	stop_master
+}
+
 shop_says() {
 	without_leak_check ctl why shop | grep -E -- "$1"
 }
