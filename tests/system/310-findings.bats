@@ -124,6 +124,18 @@ master_is_not() {
 	stop_master
 }
 
+@test "an app whose link points to a rejected release is not said to have no problems" {
+	mkdir -p releases/{1,2}
+	ln -s releases/1 current
+	start_app $'command = sleep 1000\ndirectory = current\nlisten = none\nready = delay:10ms\nprobe = exec:true\nprobe_interval = 1s'
+	ln -sfn releases/2 current
+	ctl deploy shop
+	ctl rollback shop
+	retry_until 30 shop_has '.monitored and .rejected_release'
+	why_has '^running: shop$'
+	stop_master
+}
+
 @test "a worker that keeps exiting with 0 is not said to crash" {
 	start_app "command = sleep 1
 listen = none
