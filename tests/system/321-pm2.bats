@@ -500,6 +500,10 @@ has_said() {
 		run -0 pm2 set pm2-logrotate:$setting
 		[[ $output == *"no exact equivalent"*100K* ]]
 	done
+	for rare in '0 0 1 * *' '0 0 * 1 *'; do
+		run -0 pm2 set pm2-logrotate:rotateInterval "$rare"
+		[[ $output == *"no exact equivalent"*"(100K, "* ]]
+	done
 	run -0 pm2 set pm2-logrotate:rotateInterval '0 0 * * * *'
 	[[ $output == *"100K hourly"* && $output != *equivalent* ]]
 	talker a
@@ -579,7 +583,22 @@ has_said() {
 	echo "require('net').createServer().listen($PORT, '127.0.0.1', () => process.send('ready'))" > server.js
 	echo "require('child_process').fork('server.js').on('message', m => process.send(m))
 		.on('exit', code => process.exit(code))" > bot.js
-	pm2 start bot.js -i 1 --wait-ready --listen-timeout 60000
+	run -0 pm2 start bot.js -i 1 --wait-ready --listen-timeout 60000
+	[[ $output != *--single* ]]
 	run -1 pm2 reload bot
 	[[ $output == *"use fork mode"* && $output != *handover* ]]
+}
+
+# The child may listen too late for one look.
+restarts_with_hint() {
+	pm2 restart bot 2>&1 | grep 'outside the Node.js cluster' > hint
+}
+
+@test "hints about a launcher name what an ecosystem file can hold" {
+	need node
+	echo "require('net').createServer().listen($PORT, '127.0.0.1')" > server.js
+	echo "require('child_process').fork('server.js')" > bot.js
+	pm2 start bot.js -i 1 --listen-timeout 1000
+	retry_until 60 restarts_with_hint
+	grep 'use fork mode with one instance$' hint
 }

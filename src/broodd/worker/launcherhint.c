@@ -5,6 +5,7 @@
 #include "broodd/worker/launcherhint.h"
 
 #include "broodd/core/model/cluster.h"
+#include "broodd/launch/advice.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
@@ -40,8 +41,13 @@ launcherhint_on_transition(struct loop *l, const struct action *a)
 	    !has_listening_descendant(w->pid))
 		return;
 	la->told_bind = true;
-	tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
-	    "a child process listens outside the Node.js cluster, so its port closes in every "
-	    "deploy; to keep it open, put `env` before the command%s",
-	    la->app->take == TAKE_NODE ? " and remove take" : "");
+	if (!advice_is_for_pm2(la))
+		tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
+		    "a child process listens outside the Node.js cluster, so its port closes in every "
+		    "deploy; to keep it open, put `env` before the command%s",
+		    la->app->take == TAKE_NODE ? " and remove take" : "");
+	else if (la->app->handover != HANDOVER_AFTER) /* otherwise it is in fork mode */
+		tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
+		    "a child process listens outside the Node.js cluster, so a reload can fail; "
+		    "use fork mode with one instance");
 }
