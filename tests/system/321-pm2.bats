@@ -594,11 +594,15 @@ restarts_with_hint() {
 	pm2 restart bot 2>&1 | grep 'outside the Node.js cluster' > hint
 }
 
-@test "hints about a launcher name what an ecosystem file can hold" {
+@test "hints about a launcher name what an ecosystem file can hold, and never lead back to cluster mode" {
 	need node
 	echo "require('net').createServer().listen($PORT, '127.0.0.1')" > server.js
 	echo "require('child_process').fork('server.js')" > bot.js
 	pm2 start bot.js -i 1 --listen-timeout 1000
 	retry_until 60 restarts_with_hint
 	grep 'use fork mode with one instance$' hint
+	pm2 delete bot
+	pm2 start bot.js
+	run -0 pm2 reload bot
+	[[ $output != *"-i 1"* ]]
 }

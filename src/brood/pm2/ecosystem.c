@@ -370,12 +370,14 @@ pm2_restart(struct pm2_call *c)
 	return check_env_option(c) == CLI_OK ? restart_and_run_jobs(c, c->operands) : CLI_USAGE;
 }
 
-/* Returns true if the worker or one of its descendants has a listening TCP socket. */
+/* Returns true if the worker or one of its descendants has a listening TCP socket. Those of a Node.js script do
+ * not count: it only launches the server, so a reload would fail in cluster mode. */
 static bool
 is_listening(const json_t *worker)
 {
 	pid_t pids[64] = {(pid_t)number_of(pm2_shown(worker), "pid")};
-	int n = pids[0] > 0 ? proc_descendants(pids[0], pids + 1, 63) : -1;
+	bool is_script = word_ends(text_of(pm2_env_of(worker), "exec_interpreter"), "node");
+	int n = pids[0] <= 0 ? -1 : is_script ? 0 : proc_descendants(pids[0], pids + 1, 63);
 	struct holder_table table = {0};
 	struct holder_place place;
 	bool listens = n >= 0 && holder_places(&table, pids, 1 + (size_t)n, &place, 1) > 0;
