@@ -107,6 +107,20 @@ guards_deploys() {
 	stop_master
 }
 
+@test "an app that never runs twice gets its check too, and a warning if it fails" {
+	WHERE=$PORT
+	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py $PORT" "directory = $T" 'mode = single' \
+		'stop_timeout = 1s' 'probe = http:/' 'probe_interval = 1h' 'probe_timeout = 1m')
+	start_master
+	retry_until 60 answer_is old
+	run -0 ctl reload web
+	[[ $output != *warning* && $output == *"health check passed"* ]]
+	echo 500 > release
+	run -0 ctl reload web
+	[[ $output == *"warning: continuing although web.0 fails its health check (500 X)"*"ready = http:"* ]]
+	stop_master
+}
+
 @test "each rollout warns if several addresses could be meant" {
 	main=$PORT
 	free_port
