@@ -70,4 +70,10 @@ is_live() {
 	chmod +x "$T/bin/brood"
 	PATH=$T/bin:$PATH deploy f
 	is_live f "a b e f"
+
+	# A process that this master does not know, such as a worker of another instance, keeps its release too.
+	cd "$(dirname "$(grep -lx a releases/*/name)")"
+	deploy g
+	cd "$T/my shop"
+	is_live g "a f g"
 }
