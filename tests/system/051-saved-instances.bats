@@ -488,7 +488,7 @@ is_ready() {
 	begin web
 	begin api
 	run -0 brood enable web
-	[[ $output == *"enabled web at boot"*"wrote $UNIT"* ]]
+	[[ $output == *"enabled web"*"wrote $UNIT"* ]]
 	[ "$(tail -n 3 "$CALLS")" = $'daemon-reload\nenable brood.service\nstart brood.service' ]
 	grep -qx "ExecStart=-\"$top_builddir/.*brood\" start --all --timeout 90s" "$UNIT"
 	grep -qx "Environment=\"BROOD_STATE_DIR=$BROOD_STATE_DIR\"" "$UNIT"
@@ -537,7 +537,7 @@ is_ready() {
 @test "without systemd, enable says the line for cron and the command of a container" {
 	begin web
 	run -0 brood enable
-	[[ $output == *"enabled web at boot"*"nothing starts at boot unless"*"@reboot BROOD_STATE_DIR="*"brood start --all"*"brood run -- badworker"* ]]
+	[[ $output == *"enabled web"$'\n'*"nothing starts at boot unless"*"@reboot BROOD_STATE_DIR="*"brood start --all"*"brood run -- badworker"* ]]
 	run -0 brood disable
 	[ "$output" = "disabled web at boot" ]
 }

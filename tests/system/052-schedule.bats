@@ -111,6 +111,7 @@ bot_was_replaced() {
 	run -0 brood start -a job --schedule @yearly --set stop_timeout=5s -- sleep 1000
 	NAME=job
 	run -0 ctl run-now job
+	[[ $output == *"job: started" ]]
 	run -1 ctl run-now job
 	[[ $output == *"job is already running"* ]]
 	run -0 ctl stop job

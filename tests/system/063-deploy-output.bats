@@ -50,10 +50,30 @@ outcomes() {
 
 @test "a warning appears once, with all the apps that it applies to" {
 	echo 'exec sleep 600' | tee releases/1/{web,jobs} > /dev/null
-	write_conf < <(app web; app jobs)
+	write_conf < <(
+		for name in web api; do
+			app "$name" | sed "s/sh api/sh web/; s|= none|= unix:$T/$name.sock|"
+		done
+		app jobs
+	)
 	run -0 brood deploy
 	[ "$(grep -c 'assuming it is ready' <<< "$output")" = 1 ]
-	grep -Eq '^(web, jobs|jobs, web): .*assuming it is ready' <<< "$output"
+	grep -Eq '^(web, api|api, web): .*assuming it is ready' <<< "$output"
+}
+
+@test "a rollback lists only the apps that it changed, and scale only its outcome" {
+	write_conf < <(
+		app web 'ready = fd:3'
+		app jobs 'ready = fd:3' 'redeploy = no' | sed 's|/current|/releases/1|'
+		printf '%s\n' '[app:cleanup]' 'command = true' "directory = $T/current" 'schedule = @yearly'
+	)
+	brood deploy
+	ln -sfn releases/2 current
+	brood deploy
+	run -0 brood rollback
+	[[ $output == *"web: 2/2 ready"*"cleanup: scheduled"* && $output != *"jobs: 2/2"* ]]
+	run -0 brood scale web 3
+	[[ $output == *"web: 3/3 ready"* && $output != *"ready after"* ]]
 }
 
 @test "a first start names the port that the kernel chose" {
@@ -98,7 +118,9 @@ outcomes() {
 	ln -sfn releases/2 current
 	run -1 brood deploy
 	[[ $output == *"| no such table"* ]]
-	[[ ${lines[-1]} == *"deploy failed (web.0: exit 3); running: web 2/2 on release 1, "*"brood why web.0"* ]]
+	[[ ${lines[-1]} == *"deploy failed (web.0: exit 3); running release 1: web 2/2, jobs 2/2; "*"brood why web.0"* ]]
+	[[ $output == *"if your script does not move the link back, run"* ]]
+	run ! grep -E 'the deploy (of|has)|web runs' <<< "$output"
 }
 
 @test "only a deploy from another directory speaks of rolling back" {

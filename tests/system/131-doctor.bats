@@ -191,6 +191,8 @@ setup() {
 	[ "$(get /healthz)" = ok ]
 	run -0 ctl status
 	[[ $output == *"127.0.0.1:$PORT (shared: see brood doctor)"* ]]
+	run brood doctor
+	[[ $output == *"fix:    unset BROOD_STEER_SWAP"*"fix:    see steer-swap above"* ]]
 	unset BROOD_STEER_SWAP
 	# this shell is allowed more than the master was: the master is told of all the same
 	doctor

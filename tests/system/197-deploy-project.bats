@@ -90,7 +90,7 @@ started() {
 	release 2
 	echo 'echo no such table >&2; exit 1' > current/migrate
 	run -1 brood deploy
-	[[ $output == *"no such table"*"web runs $T/shop/releases/1 "* ]]
+	[[ $output == *"no such table"*"running release 1: "*"web 2/2"* ]]
 	[ "$(started 2)" = "" ]
 	[ "$(brood pid web)" = "$pids" ]
 }

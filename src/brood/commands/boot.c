@@ -377,7 +377,7 @@ mark(const struct cli *cli, struct saved_list *l, bool on)
 		if (saved_enable(&l->items[i], on, &f) < 0)
 			return cli_fail_done(cli, &f);
 		if (!cli->json)
-			printf("%s %s at boot\n", on ? "enabled" : "disabled", l->items[i].name);
+			printf(on ? "enabled %s\n" : "disabled %s at boot\n", l->items[i].name);
 	}
 	return CLI_OK;
 }

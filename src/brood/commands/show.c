@@ -235,7 +235,7 @@ add_listener(struct str *out, const json_t *app, const json_t *listener)
 	text = str_text(&address);
 	term_add(out, false, TINT_NONE, strncmp(text, "tcp:", 4) == 0 ? text + 4 : text);
 	str_free(&address);
-	if (is_not_steered(app, listener))
+	if (is_not_steered(app, listener) && number_of(app, "workers") > 1)
 		str_add(out, " (shared: see brood doctor)");
 	if (json_is_true(json_object_get(listener, "offered")))
 		str_add(out, " (offered)");

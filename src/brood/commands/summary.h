@@ -11,8 +11,8 @@ struct cli;
 struct client;
 struct str;
 
-/* Returns true if the command reports outcomes instead of events: start, deploy, reload, restart or
- * rollback, without --verbose or --dry-run. */
+/* Returns true if the command reports outcomes instead of events: start, deploy, reload, restart,
+ * rollback or scale, without --verbose or --dry-run. */
 bool summary_is_brief(const struct cli *cli);
 /* Appends "deploying release 42 to web and api". release is a directory, or "" if unknown. */
 void summary_add_plan(
