@@ -38,6 +38,10 @@ why_has() {
 	without_leak_check ctl why | grep -E -- "$1"
 }
 
+why_lacks() {
+	without_leak_check ctl why > said && ! grep -E -- "$1" said
+}
+
 shown_everywhere() {
 	why_has "^shop: .*$1"
 	why_has '^scheduled: other$'
@@ -109,7 +113,8 @@ master_is_not() {
 	retry_until 30 why_has '^shop: last error .* ago: ERROR no such column'
 	why_has '^deployed .* ago \(release 2\)$'
 	ctl rollback
-	why_has '^shop: last error .* ago \(release 2\): ERROR no such column'
+	retry_until 30 shop_says '^shop: last error .* ago \(release 2\), before the current workers started: ERROR no such'
+	retry_until 30 why_lacks 'no such column'
 	why_has '^running: shop, queue$'
 	why_has '^rolled back .* ago \(release 1\)$'
 	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
@@ -121,6 +126,21 @@ master_is_not() {
 	eval "$(grep -o 'ln -sfn[^`]*' <<< "$output")"
 	[ "my app/current" -ef "my app/releases/1" ]
 	await_findings
+	stop_master
+}
+
+@test "a worker that was stopped for not being ready has not crashed, and a good reload ends the matter" {
+	echo 'trap "exit 0" TERM; while :; do sleep 0.1; done' > app.sh
+	start_app $'command = sh app.sh\nlisten = none\nready = delay:10ms'
+	cp "$CONF" good.conf
+	sed -i 's/^ready = .*/ready = notify\nready_timeout = 2s/' "$CONF"
+	run ! ctl reload shop
+	retry_until 30 why_has '^shop: brood stopped a worker .*\): not ready within 2s'
+	run -0 ctl why shop
+	[[ $output != *@(crashed|exit 0|Reason for the stop)* ]]
+	cp good.conf "$CONF"
+	ctl reload shop
+	why_lacks 'not ready'
 	stop_master
 }
 
@@ -180,11 +200,11 @@ ready = delay:10ms
 probe = exec:sh -c '! rm once'
 probe_interval = 1s"
 	retry_until 30 shop_says 'health check sh failed'
-	retry_until 30 why_has '^no problems: shop; '
+	retry_until 30 why_has '^monitored, no problems: shop; '
 	printf 'GET /%d 200 1 ms\n' {1..10} > lines
 	printf 'GET /%d 404 1 ms\n' {1..40} > lines
 	retry_until 30 shop_says '40 x 404$'
-	why_has '^no problems: shop; '
+	why_has '^monitored, no problems: shop; '
 	printf 'GET /%d 404 1 ms\n' {1..60} > lines
 	retry_until 30 why_has ' 100 x 404$'
 	stop_master
@@ -337,7 +357,7 @@ workers = 1
 listen = none
 probe = exec:true"
 	send_requests 1
-	retry_until 30 why_has '^no problems: shop, checked; '
+	retry_until 30 why_has '^monitored, no problems: shop, checked; '
 	stop_master
 }
 

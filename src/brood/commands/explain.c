@@ -37,8 +37,7 @@ static void
 add_cause(struct str *out, const struct cli *cli, const json_t *o)
 {
 	static const char *const obvious[] = {"exit", "signal", "none", NULL};
-	const char *cause = text_of(o, "cause");
-	const char *reason = text_of(o, *text_of(o, "reason") ? "reason" : "text");
+	const char *cause = text_of(o, "cause"), *reason = diagnosis_reason_of(o);
 	enum tint tint = explain_is_intended(o) ? TINT_NONE : TINT_BAD;
 	bool is_named = !word_is(cause, obvious);
 	char memory[32];

@@ -23,15 +23,18 @@ void diagnosis_add_findings(
 /* Removes the "rejected_release" findings from the statuses of items[0..len), and appends each one once, after
  * the names of its apps. */
 void diagnosis_take_links(struct str *out, const struct instance *items, size_t len);
-/* Appends the failure of the release command, and the last crash, each with its error. */
-void diagnosis_add_failures(struct str *out, const json_t *why);
+/* Appends the failure of the release command, and the last crash, each with its error. A worker that brood
+ * stopped is left out once app is well on a later generation. */
+void diagnosis_add_failures(struct str *out, const json_t *app, const json_t *why);
+/* Returns why the worker of an exit record ended. */
+const char *diagnosis_reason_of(const json_t *record);
 /* Returns " (release 42)" in buf if o has a member "release" with such a name, or "". */
 const char *diagnosis_release_of(const json_t *o, char buf[64]);
 
 /* Returns true for the exit record of a crash, or of a replacement at max_memory. Replacements at
  * max_requests and max_lifetime are routine. */
 bool diagnosis_is_trouble(const json_t *record);
-/* Returns true for an unexpected exit, unless the worker was ready and exited with 0. */
+/* Returns true for an unexpected exit, unless brood stopped the worker, or it was ready and exited with 0. */
 bool diagnosis_is_crash(const json_t *record);
 /* Returns the latest exit record in why that is its last crash or matches, or NULL. */
 const json_t *diagnosis_find_exit(const json_t *why, bool (*matches)(const json_t *record));
