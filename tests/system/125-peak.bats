@@ -81,6 +81,29 @@ served_without_a_restart() {
 	stop_master
 }
 
+@test "moving the old worker's queue does not void its replacement's readiness check" {
+	cat > "$T/app.py" <<- 'END'
+		import contextlib, os, random, socket, time
+		listener = socket.create_server(("127.0.0.1", int(os.environ["APP_PORT"])))
+		while True:
+		    with listener.accept()[0] as client, contextlib.suppress(OSError):
+		        time.sleep(2 if b"/health" in client.recv(1024) else random.uniform(0, 0.3))
+		        client.sendall(b"HTTP/1.0 200 OK\r\n\r\n")
+	END
+	start_web "python3 $T/app.py" $'ready = http:/health\nready_timeout = 30s\nprobe_timeout = 30s'
+	retry_until 60 app_is .ready 2
+	python3 - "$PORT" 3>&- <<- 'END' &
+		import concurrent.futures, http.client, sys
+		def visit(_): (c := http.client.HTTPConnection("127.0.0.1", int(sys.argv[1]))).request("GET", "/"), c.getresponse().read()
+		list(concurrent.futures.ThreadPoolExecutor(3).map(visit, range(2000)))
+	END
+	visitors=$!
+	PIDS+=("$visitors")
+	ctl reload web
+	kill "$visitors"
+	stop_master
+}
+
 @test "a second port that still accepts does not keep a hung worker alive" {
 	other=$PORT
 	free_port
