@@ -76,6 +76,22 @@ outcomes() {
 	[[ $output == *"web: 3/3 ready"* && $output != *"ready after"* ]]
 }
 
+@test "a failed deploy says that the worker reported ready in another way than configured" {
+	need python3
+	write_conf < <(app web 'ready = fd:3')
+	brood deploy
+	cat > releases/2/web <<- 'END'
+		exec python3 -c 'import os, socket
+		address = os.environ["NOTIFY_SOCKET"].replace("@", "\0", 1)
+		socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", address)
+		while os.system("brood events web | grep -q ignored"): pass
+		exit(3)'
+	END
+	ln -sfn releases/2 current
+	run -1 brood deploy
+	[[ $output == *"reported ready (notify): ignored because ready = fd"* ]]
+}
+
 @test "a first start names the port that the kernel chose" {
 	run -0 brood start -a web -l 127.0.0.1:0 --set ready=delay:1ms -- sleep 600
 	[[ $output == *"web: serves 127.0.0.1:"[1-9]* ]]
