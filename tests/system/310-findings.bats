@@ -144,6 +144,30 @@ master_is_not() {
 	stop_master
 }
 
+@test "an error of the running release outlasts the worker that logged it" {
+	echo '[ -e once ] || { touch once; echo ERROR payment failed; }; exec sleep 1000' > app.sh
+	start_app $'command = sh app.sh\nlisten = none\nready = delay:100ms'
+	retry_until 30 why_has 'ERROR payment failed'
+	ctl restart shop
+	retry_until 30 why_has 'before the current workers started: ERROR payment failed'
+	stop_master
+}
+
+@test "a restart does not hide that a serving worker failed its health check" {
+	start_app "command = sleep 1000
+listen = none
+ready = delay:10ms
+probe = exec:sh -c '! rm once'
+probe_interval = 1s
+probe_failures = 1"
+	retry_until 30 shop_has .monitored
+	touch once
+	retry_until 30 why_has '^shop: brood stopped a worker .*health check'
+	ctl restart shop
+	why_has '^shop: brood stopped a worker .*health check'
+	stop_master
+}
+
 @test "an app whose link points to a rejected release is not said to have no problems" {
 	mkdir -p releases/{1,2}
 	ln -s releases/1 current

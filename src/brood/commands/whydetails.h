@@ -18,8 +18,8 @@ struct term;
  * read. deadline_us must not be 0. */
 void whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
     const struct port_sockets *sockets, uint64_t deadline_us);
-/* Marks the log entries that are older than all workers of a ready app, or removes them. why was requested at
- * asked_ms of clock_wall_ms(). The result is only for printing. */
+/* Marks the log entries that are older than all workers of a ready app, and removes those of another release
+ * if asked to. why was requested at asked_ms of clock_wall_ms(). The result is only for printing. */
 void whydetails_mark_old(json_t *why, const json_t *app, uint64_t asked_ms, bool removes);
 /* Returns true if a detail suggests trouble. The others, such as startup messages, are normal for a healthy app. */
 bool whydetails_have_clue(const json_t *why, const json_t *app);

@@ -24,7 +24,7 @@ void diagnosis_add_findings(
  * the names of its apps. */
 void diagnosis_take_links(struct str *out, const struct instance *items, size_t len);
 /* Appends the failure of the release command, and the last crash, each with its error. A worker that brood
- * stopped is left out once app is well on a later generation. */
+ * stopped before it was ready is left out once app is well on a later generation. */
 void diagnosis_add_failures(struct str *out, const json_t *app, const json_t *why);
 /* Returns why the worker of an exit record ended. */
 const char *diagnosis_reason_of(const json_t *record);
