@@ -92,6 +92,24 @@ outcomes() {
 	[[ $output == *"reported ready (notify): ignored because ready = fd"* ]]
 }
 
+@test "a failed deploy names the result of ready = exec for a worker on a UNIX socket" {
+	need python3
+	write_conf < <(app web 'ready = fd:3')
+	brood deploy
+	cat > releases/2/web <<- 'END'
+		until [ -e checked ] && [ "$(wc -l < checked)" -ge 2 ]; do sleep 0.1; done
+		exec python3 -c 'import signal, socket
+		server = socket.socket(socket.AF_UNIX)
+		server.bind("web.sock")
+		server.listen()
+		signal.pause()'
+	END
+	ln -sfn releases/2 current
+	write_conf < <(app web "ready = exec:sh -c 'echo >> checked; exit 7'" 'ready_timeout = 4s' | grep -v ^listen)
+	run -1 brood deploy
+	[[ $output == *"(ready = exec): exit 7"* ]]
+}
+
 @test "a first start names the port that the kernel chose" {
 	run -0 brood start -a web -l 127.0.0.1:0 --set ready=delay:1ms -- sleep 600
 	[[ $output == *"web: serves 127.0.0.1:"[1-9]* ]]
