@@ -443,7 +443,7 @@ stall_with(int clients[], unsigned n)
 	for (unsigned i = 0; i < n; i++)
 		clients[i] = fake_loop_connect(&f, 2, 0);
 	ck_assert(comes_to(2, 0, (int)n));
-	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2), 0);
+	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2, 0), 0);
 }
 
 START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
@@ -471,12 +471,13 @@ START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
 	ck_assert_uint_eq(others, 8);
 	ck_assert(queues_report(&f.l, "web", 2, &q));
 	ck_assert_uint_eq(q.rescued, 8);
-	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2), 1);
+	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2, 0), 1);
+	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2, 1), 0);
 	ck_assert_ptr_nonnull(strstr(f.told, "queue_rescued: moved 8 queued connections"));
 	/* Nothing is there any more: nothing is done or said. */
 	f.told[0] = '\0';
 	queues_redistribute(&f.l, &rescue_2);
-	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2), 1);
+	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2, 0), 1);
 	ck_assert_str_eq(f.told, "");
 	/* The order of the group is another one, and known: a seat is still found. */
 	clients[0] = fake_loop_connect(&f, 2, 0);
@@ -500,7 +501,7 @@ START_TEST(R4_a_queue_that_cannot_be_given_away_stays)
 	ck_assert_uint_eq(length(2, 0), 2);
 	ck_assert(queues_report(&f.l, "web", 2, &q));
 	ck_assert_uint_eq(q.rescued, 0);
-	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2), 0);
+	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2, 0), 0);
 	ck_assert_ptr_nonnull(strstr(f.told, "queue_stuck"));
 	f.told[0] = '\0';
 	queues_redistribute(&f.l, &rescue_2);
