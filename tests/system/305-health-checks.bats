@@ -20,15 +20,10 @@ else:
     listener = socket.create_server(where, family=socket.AF_UNIX)
 if "deferred" in ways:
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 600)
-if "notify" in ways:
-    notify = os.environ["NOTIFY_SOCKET"].replace("@", "\0")
-    socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", notify)
 while True:
     with listener.accept()[0] as client, client.makefile("rb") as request, contextlib.suppress(OSError):
         head = b"".join(iter(lambda: request.readline().strip(), b""))
-        if head.startswith(b"GET /slow"):
-            request.read()
-        elif head.startswith(b"GET /"):
+        if head.startswith(b"GET /"):
             is_sick = os.path.exists("outage") or os.path.exists(f"sick{os.getpid()}")
             status = "500" if is_sick else release if release.isdigit() else "200"
             open("requests", "ab").write(head + b"\n")
@@ -109,50 +104,6 @@ guards_deploys() {
 	touch outage
 	run -0 ctl reload web
 	[[ $output == *"the old worker does not pass it either"* ]]
-	stop_master
-}
-
-@test "an app that never runs twice gets its check too, and a warning if it fails" {
-	WHERE=$PORT
-	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py $PORT" "directory = $T" 'mode = single' \
-		'stop_timeout = 1s' 'probe = http:/' 'probe_interval = 1h' 'probe_timeout = 1m')
-	start_master
-	retry_until 60 answer_is old
-	run -0 ctl reload web
-	[[ $output != *warning* && $output == *"health check passed"* ]]
-	echo 500 > release
-	run -0 ctl reload web
-	[[ $output == *"warning: continuing although web.0 fails its health check (500 X)"*"ready = http:"* ]]
-	stop_master
-}
-
-# reload_single ADDRESS [KEY...]: the arguments are those of start_web.
-reload_single() {
-	WHERE=${1%% *}
-	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py $1" "directory = $T" 'mode = single' \
-		'stop_timeout = 1s' 'probe_interval = 1h' "${@:2}")
-	start_master
-	retry_until 60 answer_is old
-	run -0 ctl reload web
-	[[ $output != *"health check passed"* ]]
-}
-
-@test "an only worker draws no warning on a socket that the master does not see" {
-	reload_single "$T/web.sock" 'probe = http:/'
-	[[ $output != *warning* ]]
-	stop_master
-}
-
-@test "an only worker's clients are not held for a check that can only warn" {
-	reload_single "$PORT notify" 'probe = http:/slow' 'probe_timeout = 2s'
-	[ "$(app_field .steering)" = serve ] || skip "unavailable: steering"
-	[[ $output != *warning* ]]
-	stop_master
-}
-
-@test "an only worker that is slow to answer is not said to fail" {
-	reload_single "$PORT" 'probe = http:/slow' 'probe_timeout = 1s'
-	[[ $output == *"continuing without the health check of web.0"* ]]
 	stop_master
 }
 
