@@ -65,7 +65,7 @@ reboot() {
 
 	write_code . 3 'exit 1'
 	run -1 brood deploy
-	[[ $output == *"would start the files as they are now; the last good commit is abcdef2"* ]]
+	[[ $output == *"a crash or a boot would start them; the last good commit is abcdef2"* ]]
 }
 
 @test "a repeated deploy from another login keeps the way back" {

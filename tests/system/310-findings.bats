@@ -144,6 +144,21 @@ master_is_not() {
 	stop_master
 }
 
+@test "a refused release's crash is no news after a good reload, and a reload's age counts from its end" {
+	echo 'exec sleep 1000' > app.sh
+	start_app $'command = sh app.sh\nlisten = none\nready = delay:3s'
+	echo 'exit 3' > app.sh
+	run -1 ctl reload shop
+	why_has '^shop: last crash'
+	echo 'exec sleep 1000' > app.sh
+	ctl reload shop
+	why_lacks 'last crash'
+	ended=$(ctl history --json | jq '.history[-1] | (.time | sub("\\..*"; "Z") | fromdate) + .duration_ms / 1000 | floor')
+	[[ $(ctl why shop) =~ reloaded\ ([0-9]+)(ms|m|[.s]) ]]
+	[ "${BASH_REMATCH[2]}" = ms ] || [ "${BASH_REMATCH[1]}" -le $((EPOCHSECONDS + 1 - ended)) ]
+	stop_master
+}
+
 @test "an error of the running release outlasts the worker that logged it" {
 	echo '[ -e once ] || { touch once; echo ERROR payment failed; }; exec sleep 1000' > app.sh
 	start_app $'command = sh app.sh\nlisten = none\nready = delay:100ms'

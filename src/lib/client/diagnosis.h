@@ -23,8 +23,8 @@ void diagnosis_add_findings(
 /* Removes the "rejected_release" findings from the statuses of items[0..len), and appends each one once, after
  * the names of its apps. */
 void diagnosis_take_links(struct str *out, const struct instance *items, size_t len);
-/* Appends the failure of the release command, and the last crash, each with its error. A worker that brood
- * stopped before it was ready is left out once app is well on a later generation. */
+/* Appends the failure of the release command, and the last crash, each with its error. A worker that was
+ * never ready is left out once app is ready on a later generation. */
 void diagnosis_add_failures(struct str *out, const json_t *app, const json_t *why);
 /* Returns why the worker of an exit record ended. */
 const char *diagnosis_reason_of(const json_t *record);
