@@ -596,6 +596,7 @@ restarts_with_hint() {
 
 @test "hints about a launcher name what an ecosystem file can hold, and never lead back to cluster mode" {
 	need node
+	need_facility pidfd_getfd # to see that the child is listening
 	echo "require('net').createServer().listen($PORT, '127.0.0.1')" > server.js
 	echo "require('child_process').fork('server.js')" > bot.js
 	pm2 start bot.js -i 1 --listen-timeout 1000
