@@ -134,7 +134,7 @@ master_is_not() {
 	start_app $'command = sh app.sh\nlisten = none\nready = delay:10ms'
 	cp "$CONF" good.conf
 	sed -i 's/^ready = .*/ready = notify\nready_timeout = 2s/' "$CONF"
-	run ! ctl reload shop
+	run -1 ctl reload shop
 	retry_until 30 why_has '^shop: brood stopped a worker .*\): not ready within 2s'
 	run -0 ctl why shop
 	[[ $output != *@(crashed|exit 0|Reason for the stop)* ]]
