@@ -159,7 +159,8 @@ END
 	sed -i 's/^ready = .*/ready = delay:50s/' "$CONF"
 	for command in reload deploy restart; do
 		run -1 ctl $command web
-		[ "$(grep -c 'exit 42' <<< "$output")" = 1 ]
+		# Only the closing line, which stands alone, may repeat it.
+		[ "$(grep -vF "$command failed (" <<< "$output" | grep -c 'exit 42')" = 1 ]
 	done
 }
 

@@ -157,6 +157,20 @@ outcomes() {
 	run ! grep -E 'the deploy (of|has)|web runs' <<< "$output"
 }
 
+@test "the closing line names the cause of a failure without last words" {
+	write_conf < <(app web 'ready = fd:3')
+	brood deploy
+	echo 'exec sleep 600' > releases/2/web
+	ln -sfn releases/2 current
+	write_conf < <(app web 'ready = fd:3' 'release = false')
+	run -1 brood deploy
+	[[ ${lines[-1]} == *"deploy failed (web: release command: exit 1); "* ]]
+	write_conf < <(app web 'ready = fd:3' 'ready_timeout = 1s')
+	run -1 brood deploy
+	[[ ${lines[-1]} == *"deploy failed (web.0: not ready within 1s"* ]]
+	[[ $output != *"killed by"* ]]
+}
+
 @test "only a deploy from another directory speaks of rolling back" {
 	write_conf < <(app web 'ready = fd:3' 'probation = 1h')
 	# brood notices a change to the program's own file, but not to one that it loads.
