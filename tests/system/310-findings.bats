@@ -159,6 +159,19 @@ master_is_not() {
 	stop_master
 }
 
+@test "a failed migration's error leaves the summary after a good deploy" {
+	: > migrate.sh
+	start_app $'command = sleep 1000\nrelease = sh migrate.sh\nlisten = none\nready = delay:100ms'
+	echo 'echo ERROR no such table; exit 1' > migrate.sh
+	run -1 ctl deploy shop
+	why_has 'no such table'
+	: > migrate.sh
+	ctl deploy shop
+	retry_until 30 why_lacks 'no such table'
+	shop_says 'no such table'
+	stop_master
+}
+
 @test "an error of the running release outlasts the worker that logged it" {
 	echo '[ -e once ] || { touch once; echo ERROR payment failed; }; exec sleep 1000' > app.sh
 	start_app $'command = sh app.sh\nlisten = none\nready = delay:100ms'
@@ -246,6 +259,19 @@ probe_interval = 1s"
 	why_has '^monitored, no problems: shop; '
 	printf 'GET /%d 404 1 ms\n' {1..60} > lines
 	retry_until 30 why_has ' 100 x 404$'
+	stop_master
+}
+
+@test "a health check does not vouch for an app that has just logged a 5xx response" {
+	mkfifo lines
+	start_app "command = sh -c 'exec cat <> lines'
+listen = none
+ready = delay:10ms
+probe = exec:true
+probe_interval = 1s"
+	retry_until 30 why_has '^monitored, no problems: shop; '
+	echo 'GET /cart 500 1 ms' > lines
+	retry_until 30 why_has '^running: shop; '
 	stop_master
 }
 

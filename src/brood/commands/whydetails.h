@@ -23,6 +23,8 @@ void whydetails_collect(json_t *why, const struct instance *in, const json_t *ap
 void whydetails_mark_old(json_t *why, const json_t *app, uint64_t asked_ms, bool removes);
 /* Returns true if a detail suggests trouble. The others, such as startup messages, are normal for a healthy app. */
 bool whydetails_have_clue(const json_t *why, const json_t *app);
+/* Returns true if a summary that omits the details must not say "no problems". */
+bool whydetails_leave_doubt(const json_t *why);
 /* Appends an escaped "APP: deployed 40s ago (release 42)" or the like for the detail "deploy". app may be "". */
 void whydetails_add_deploy(struct str *out, const char *app, const json_t *deploy);
 /* Prints the other details that neither a finding nor a crash already shows. Returns the number of rows. */
