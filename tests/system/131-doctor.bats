@@ -192,7 +192,7 @@ setup() {
 	run -0 ctl status
 	[[ $output == *"127.0.0.1:$PORT (shared: see brood doctor)"* ]]
 	run brood doctor
-	[[ $output == *"fix:    unset BROOD_STEER_SWAP"*"fix:    see steer-swap above"* ]]
+	[[ $output == *"fix:    unset BROOD_STEER_SWAP"* && $output != *"balance = even"* ]]
 	unset BROOD_STEER_SWAP
 	# this shell is allowed more than the master was: the master is told of all the same
 	doctor
