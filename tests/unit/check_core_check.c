@@ -141,6 +141,33 @@ START_TEST(a_short_ready_timeout_does_not_hasten_the_refusal)
 }
 END_TEST
 
+/* Workers 1 and 2 are old. Worker 3 passes or is excused, and then worker 4 is refused. */
+START_TEST(a_refused_worker_is_retried_only_if_another_has_passed)
+{
+	bool has_passed = _i;
+
+	conf.rollout = ROLLOUT_AUTO;
+	configure_as(target(STEERED, 2), 0, 1);
+	for (worker_id id = 1; id <= 4; id++) {
+		if (id == 3)
+			configure_as(target(STEERED, 2), 1, 2);
+		spawned(id);
+		listens(id, "tcp:*:80");
+		if (id == 3)
+			report(id, PROBE_HTTP, has_passed ? 200 : 503);
+	}
+	for (unsigned seconds = 0; worker(4)->state == WORKER_STARTING; seconds++) {
+		enum probe_kind kind = worker(4)->probe_kind;
+
+		ck_assert_uint_lt(seconds, 200);
+		report(4, kind, kind == PROBE_COMPARE ? 200 : 500);
+		later(SEC);
+	}
+	ck_assert_int_eq(worker(2)->state, WORKER_READY);
+	ck_assert_int_eq(worker(2)->app->rollout.state == ROLLOUT_FORWARD, has_passed);
+}
+END_TEST
+
 START_TEST(a_busy_old_worker_is_judged_by_its_own_periodic_check)
 {
 	roll_out(STEERED, _i ? "unix:/web.sock" : "tcp:*:80");
@@ -336,6 +363,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, a_probe_refuses_only_what_the_old_worker_passes, 0,
 	    sizeof(verdicts) / sizeof(*verdicts));
 	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
+	tcase_add_loop_test(tc, a_refused_worker_is_retried_only_if_another_has_passed, 0, 2);
 	tcase_add_loop_test(tc, a_busy_old_worker_is_judged_by_its_own_periodic_check, 0, 2);
 	tcase_add_loop_test(tc, the_old_worker_is_asked_again, 0, 2);
 	tcase_add_test(tc, a_failure_from_before_a_slow_comparison_refuses_nobody);
