@@ -232,6 +232,22 @@ balance = dispatch" node_web 4 '[["http", 3000]]'
 	stop_master
 }
 
+@test "a reply that comes after the disconnect does not crash a draining worker" {
+	need node
+	cat > "$T/late.js" <<- END
+		require('http').createServer().listen($PORT, '127.0.0.1');
+		const replied = new Promise((resolve) => process.on('disconnect', () => {
+			process.send({brood: 'send', to: 'web', data: 'late'});
+			setImmediate(resolve);
+		}));
+		process.on('SIGTERM', () => replied.then(() => console.log('cleaned up')));
+	END
+	write_conf < <(printf '%s\n' '[app:web]' "command = node $T/late.js" 'workers = 1')
+	start_master
+	stop_master
+	said 1 'cleaned up'
+}
+
 @test "a message to all reaches the worker on standby and its successor, but no spare" {
 	local old
 
