@@ -1550,6 +1550,7 @@ static const struct {
     {"nodemon --exec ts-node --files a.ts", .bypass = "ts-node --files a.ts"},
     {"nodemon src/a.ts", .bypass = "node --require ts-node/register src/a.ts"},
     {"nodemon a.js", "/w/nodemon.json", "{\"ext\": \"js\", \"delay\": 1}", "node a.js"},
+    {"nodemon a.js", "/w/nodemon.json", "{\"events\": {\"restart\": \"clear\"}}", "node a.js"},
     {"tsx watch --include x --env-file=x a.ts", .bypass = "node --import tsx --env-file=x a.ts"},
     {"tsx watch --inspect a.ts", .bypass = "node --import tsx --inspect a.ts"},
     {"node-dev --respawn -r x a.js", .bypass = "node -r x a.js"},
@@ -1579,7 +1580,7 @@ START_TEST(a_watcher_is_bypassed_only_if_it_is_understood)
 	(void)snprintf(package, sizeof(package),
 	    "{\"main\": \"a.ts\", \"scripts\": {\"start\": \"%s\"}}", watchers[_i].line);
 	(void)snprintf(expected, sizeof(expected), "command = %s",
-	    watchers[_i].bypass ? watchers[_i].bypass : "npm start");
+	    watchers[_i].bypass ? watchers[_i].bypass : "npm start\nnote command");
 	added[0] = (struct file){"/w/package.json", PATH_TEXT, package};
 	added[1] = (struct file){watchers[_i].path, PATH_TEXT, watchers[_i].text};
 	is_direct = true;
