@@ -177,6 +177,7 @@ END
 	retry_until 30 all_serve
 	retry_until 20 answers
 	old=$(worker 0)
+	other=$(worker 1)
 	rm "$T/gate"
 	ctl reload --no-wait web
 	retry_until 20 slot_is 0 ".next.state" starting
@@ -186,6 +187,7 @@ END
 	: > "$T/gate"
 	retry_until 20 serves_anew 0 "$old"
 	log_has "web\.0 .*ready after .*\(channel\)"
+	retry_until 30 serves_anew 1 "$other" # Ruby can lose a signal that arrives while it boots
 	log_is_calm
 	stop_master
 }
