@@ -107,6 +107,17 @@ guards_deploys() {
 	stop_master
 }
 
+@test "a start that waits in vain for a check at the wrong address warns too" {
+	main=$PORT
+	free_port
+	echo "$PORT" > metrics
+	write_conf < <(printf '%s\n' '[app:web]' "command = python3 server.py $main metrics" "directory = $T" \
+		'workers = 1' 'stop_timeout = 1s' 'ready = http:/' 'probe_timeout = 200ms')
+	start_master_unready
+	retry_until 60 logged 'warning: it listens at several addresses'
+	stop_master
+}
+
 @test "each rollout warns if several addresses could be meant" {
 	main=$PORT
 	free_port
