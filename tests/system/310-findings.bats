@@ -116,7 +116,7 @@ master_is_not() {
 	retry_until 30 shop_says '^shop: last error .* ago \(release 2\), before the current workers started: ERROR no such'
 	retry_until 30 why_lacks 'no such column'
 	why_has '^running: shop, queue$'
-	why_has '^rolled back .* ago \(release 1\)$'
+	why_has '^rolled back to release 1, .* ago$'
 	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
 	for command in why ls; do
 		run -0 ctl $command
@@ -422,7 +422,7 @@ workers = 1
 listen = none
 probe = exec:true"
 	send_requests 1
-	retry_until 30 why_has '^monitored, no problems: shop, checked; '
+	retry_until 30 why_has '^monitored, no problems: shop, checked; .* If requests are failing, check'
 	stop_master
 }
 
