@@ -84,10 +84,11 @@ bot_was_replaced() {
 		$output == *'brood_worker_deaths_total{app="job"} 0'* ]]
 	touch broken
 	run -1 ctl run-now job
-	[[ $output == *"exit 1"* ]]
+	[[ $output == *"exit 1"*"brood logs"* && $output != *"not ready: job"* ]]
 	run -1 ctl status
 	[[ $output == *"exit 1"* ]]
 	run -0 ctl reload
+	[[ $output == *"job: scheduled, but its last run failed"* ]]
 	[ "$(wc -l < runs)" = 2 ]
 	run -0 ctl shutdown
 }

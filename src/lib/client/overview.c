@@ -65,6 +65,15 @@ overview_app_is_idle(const json_t *app)
 }
 
 bool
+overview_app_has_failed_run(const json_t *app)
+{
+	const char *state = text_of(app, "state");
+
+	return *text_of(app, "next_run") &&
+	       (strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0);
+}
+
+bool
 overview_app_is_well(const json_t *app)
 {
 	const char *state = text_of(app, "state");

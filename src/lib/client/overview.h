@@ -21,6 +21,8 @@ bool overview_app_is_step(const json_t *app);
 /* Returns true for an app that is not expected to have ready workers, and so is well: a migration, a sleeping
  * app, or a job that is done or waiting for its next run. */
 bool overview_app_is_idle(const json_t *app);
+/* Returns true for a job that is waiting for its next run after a failed one. */
+bool overview_app_has_failed_run(const json_t *app);
 /* Returns true if nobody has to look after the app. An app that rests or is drained is well, since an
  * operator wanted that. So is an app during a rollout, as long as all slots serve. */
 bool overview_app_is_well(const json_t *app);
