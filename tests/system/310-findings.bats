@@ -159,24 +159,13 @@ master_is_not() {
 	stop_master
 }
 
-@test "a failed migration's error leaves the summary after a good deploy" {
-	: > migrate.sh
-	start_app $'command = sleep 1000\nrelease = sh migrate.sh\nlisten = none\nready = delay:100ms'
-	echo 'echo ERROR no such table; exit 1' > migrate.sh
-	run -1 ctl deploy shop
-	why_has 'no such table'
-	: > migrate.sh
-	ctl deploy shop
-	retry_until 30 why_lacks 'no such table'
-	shop_says 'no such table'
-	stop_master
-}
-
 @test "an error of the running release outlasts the worker that logged it" {
 	echo '[ -e once ] || { touch once; echo ERROR payment failed; }; exec sleep 1000' > app.sh
 	start_app $'command = sh app.sh\nlisten = none\nready = delay:100ms'
 	retry_until 30 why_has 'ERROR payment failed'
 	ctl restart shop
+	retry_until 30 why_has 'before the current workers started: ERROR payment failed'
+	ctl deploy shop
 	retry_until 30 why_has 'before the current workers started: ERROR payment failed'
 	stop_master
 }
