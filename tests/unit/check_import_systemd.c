@@ -482,6 +482,18 @@ START_TEST(the_socket_of_gunicorn_keeps_its_mode)
 }
 END_TEST
 
+START_TEST(an_unread_environment_file_may_hide_the_umask)
+{
+	const struct file here[FILES_MAX] = {
+	    {"/u/shop.service", "[Service]\nEnvironmentFile=/etc/shop\n"
+	                        "ExecStart=/v/gunicorn -c /srv/g.py -b unix:/run/a app\n"},
+	    {"/srv/g.py", "workers = 2"}};
+
+	files = here;
+	expect("shop.service", "listen = unix:/run/a?mode=0777\nnote ExecStart");
+}
+END_TEST
+
 START_TEST(the_note_on_a_reload_says_that_a_stop_command_closes_the_port)
 {
 	const struct file here[FILES_MAX] = {{"/u/shop.service",
@@ -799,6 +811,7 @@ main(void)
 
 	LOOP(tc, each_key_of_a_service_has_its_place, keys);
 	LOOP(tc, the_socket_of_gunicorn_keeps_its_mode, umasks);
+	tcase_add_test(tc, an_unread_environment_file_may_hide_the_umask);
 	tcase_add_test(tc, the_note_on_a_reload_says_that_a_stop_command_closes_the_port);
 	LOOP(tc, units_that_belong_together_are_read_together, sets);
 	LOOP(tc, what_is_no_unit_is_refused, refused);

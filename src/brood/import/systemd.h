@@ -46,6 +46,7 @@ struct sd {
 	struct words only; /* the words of `before` if that is one plain command */
 	struct words writable; /* paths for sandbox_write */
 	bool clears; /* a line of `before` ends what an earlier start has left */
+	bool has_unread_file; /* in_files may be incomplete */
 	bool is_oneshot;
 	bool remains; /* a oneshot whose worker stays after its commands, for RemainAfterExit= */
 	size_t steps; /* the number of commands that systemd waits for at a start */
