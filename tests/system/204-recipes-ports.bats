@@ -48,15 +48,14 @@ reload_with_new_url() {
 	start_metrics_port
 	reload_with_new_url
 	sed -i 's/requests++;/response.statusCode = 500;/' app.js
-	sed -i '/^probe = /a probe_interval = 1s\nprobe_failures = 1' "$CONF"
 	run -1 ctl reload web
-	[[ $output == *"fails the health check that the old worker passes"* ]]
+	[[ $output == *"health check"*"500 Internal Server Error"* ]]
 }
 
 @test "metrics-port: without listen, no request fails in a reload that may change the addresses" {
 	start_metrics_port
 	stop_master
-	sed -i '/^listen = /d; /^probe = /d' "$CONF"
+	sed -i '/^listen = /d; /^ready = /d; /^probe = /d' "$CONF"
 	start_master
 	reload_with_new_url
 }

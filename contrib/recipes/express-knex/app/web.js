@@ -11,7 +11,12 @@ const queue = new Queue('words', {
 });
 const app = express();
 
-app.get('/healthz', (req, res) => {
+app.get('/readyz', async (req, res) => {
+  await db.raw('SELECT 1');
+  res.send('ok\n');
+});
+
+app.get('/livez', (req, res) => {
   res.send('ok\n');
 });
 

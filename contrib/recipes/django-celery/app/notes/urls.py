@@ -13,7 +13,13 @@ def notes(request):
     return JsonResponse({"id": note.id}, status=201)
 
 
+def ready(request):
+    Note.objects.exists()
+    return HttpResponse("ok\n")
+
+
 urlpatterns = [
     path("notes", notes),
-    path("healthz", lambda request: HttpResponse("ok\n")),
+    path("readyz", ready),
+    path("livez", lambda request: HttpResponse("ok\n")),
 ]
