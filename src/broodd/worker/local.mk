@@ -21,6 +21,8 @@ src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/launcherhint.h \
 	src/broodd/worker/load.c \
 	src/broodd/worker/load.h \
+	src/broodd/worker/loss.c \
+	src/broodd/worker/loss.h \
 	src/broodd/worker/mark.c \
 	src/broodd/worker/mark.h \
 	src/broodd/worker/memory.c \

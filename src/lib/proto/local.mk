@@ -24,6 +24,8 @@ src_lib_proto_libproto_la_SOURCES = \
 	src/lib/proto/nodecluster.h \
 	src/lib/proto/outq.c \
 	src/lib/proto/outq.h \
+	src/lib/proto/payload.c \
+	src/lib/proto/payload.h \
 	src/lib/proto/printable.c \
 	src/lib/proto/printable.h \
 	src/lib/proto/threaddump.c \
