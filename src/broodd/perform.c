@@ -46,6 +46,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
+#include "broodd/worker/copieshint.h"
 #include "broodd/worker/launcherhint.h"
 #include "broodd/worker/symptoms.h"
 #include "broodd/worker/oomscore.h"
@@ -298,8 +299,7 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_TRANSITION:
 		tell_transition(l, a, release_of(a));
-		if (a->transition.is_first)
-			advice_on_copies(l, a->app);
+		copieshint_on_transition(l, a);
 		launcherhint_on_transition(l, a);
 		ports_on_transition(l, a);
 		queues_settle(l, a->app);

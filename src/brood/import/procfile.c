@@ -222,10 +222,8 @@ add_web_workers(
 	unsigned own = find_own_workers(command);
 
 	if (own > 1)
-		draft_key(&im->draft, at->app,
-		    "it starts its own workers. Use 1 in its command and workers = N here, so that "
-		    "brood can replace them one at a time",
-		    "workers", "1");
+		draft_key(
+		    &im->draft, at->app, "one, because it starts its own workers", "workers", "1");
 	else if (may_run_several(at, program, command))
 		draft_key(&im->draft, at->app,
 		    "one, as in foreman, because each worker runs the whole command. Before you raise "
@@ -234,7 +232,7 @@ add_web_workers(
 	else
 		draft_remark(&im->draft, at->app,
 		    "One worker per CPU, or WEB_CONCURRENCY; set `workers = N` to change that. A "
-		    "server that forks its own workers should start only one.");
+		    "server that forks its own workers needs `workers = 1`.");
 }
 
 /* Returns true for a command such as "rails server -p 3000", which does not use PORT. */

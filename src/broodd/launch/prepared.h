@@ -41,6 +41,7 @@ struct launch {
 	bool told_access;		/* advice_on_access() has logged its advice */
 	bool told_memory;		/* advice_on_memory() has logged its advice */
 	bool told_primary;		/* advice_on_primary() has logged its advice */
+	bool told_multiplied;		/* copieshint_on_transition() has logged its warning */
 	bool own_port, own_instance;	/* PORT, NODE_APP_INSTANCE named by the configuration */
 	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto
 					 * deals out */

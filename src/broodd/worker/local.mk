@@ -11,6 +11,8 @@ src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/busy.h \
 	src/broodd/worker/channel.c \
 	src/broodd/worker/channel.h \
+	src/broodd/worker/copieshint.c \
+	src/broodd/worker/copieshint.h \
 	src/broodd/worker/foreign.c \
 	src/broodd/worker/foreign.h \
 	src/broodd/worker/forking.c \

@@ -9,18 +9,23 @@
 
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/intercept/bindings.h"
+#include "broodd/intercept/sockusers.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/tcpfds.h"
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/known.h"
+#include "lib/linux/eventloop.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
 #define CHILDREN_MAX 8 /* bounds the time that a search takes */
+#define DEPTH_MAX    4 /* a server, and up to three wrappers such as sh */
 
 bool
 prefork_is_possible(struct loop *l, const struct worker *w)
@@ -86,4 +91,38 @@ prefork_find_eldest(const struct worker *w, pid_t pid, uint64_t *reaped)
 		if (is_server_child(children[i], program, &sockets))
 			return children[i];
 	return 0;
+}
+
+/* A process pool inherits the socket too, but there the parent waits for clients, and the children do not.
+ * A known server's children count even while they are loading or busy. */
+static bool
+has_workers_on(pid_t pid, ino_t inode, bool is_known)
+{
+	for (int depth = 0; depth < DEPTH_MAX && pid > 0; depth++) {
+		pid_t children[CHILDREN_MAX], waiting = 0;
+		int len = proc_children_of(pid, 0, children, CHILDREN_MAX), holders = 0;
+
+		if (len <= 0 || eventloop_has(pid, inode) != 0)
+			return false;
+		for (int i = 0; i < len && i < CHILDREN_MAX; i++) {
+			holders += sockusers_in_worker(children[i], inode) > 0;
+			if (waiting == 0 && eventloop_awaits(children[i], inode) > 0)
+				waiting = children[i];
+		}
+		if (holders > 1)
+			return waiting != 0 || (is_known && depth == 0);
+		pid = waiting;
+	}
+	return false;
+}
+
+bool
+prefork_has_workers(const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	struct stat st;
+
+	return worker_serves(w) && la->listeners_len > 0 &&
+	       fstat(listener_fd(la->listeners[0], worker_home(w), w->seat), &st) == 0 &&
+	       has_workers_on(w->pid, st.st_ino, la->runtimes.server != NULL);
 }
