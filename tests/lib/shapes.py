@@ -54,7 +54,7 @@ WORKER = {
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL,
-    "skipped_runs?": COUNT, "timeout_ms?": COUNT,
+    "skipped_runs?": COUNT, "timeout_ms?": COUNT, "primary_skipped?": BOOL,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT, "open_fds?": COUNT, "max_fds?": COUNT,

@@ -58,6 +58,7 @@ START_TEST(messages_are_told_apart)
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"close\",\"key\":\"k\",\"seq\":3}", NODE_CLOSE},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"exitedAfterDisconnect\",\"seq\":3}", NODE_LEAVES},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"drained\"}", NODE_DRAINED},
+	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"role\"}", NODE_ROLE},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"ack\":0,\"accepted\":true,\"seq\":1}", NODE_REPLY},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"tomorrow\",\"seq\":3}", NODE_IGNORED},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"NODE_HANDLE_ACK\"}", NODE_IGNORED},

@@ -376,10 +376,14 @@ add_preload_features(struct scratch *s, const struct launch *la, const struct la
 	const char *drain = la->app->handover == HANDOVER_AFTER ? "drain,hurry" : "drain";
 	bool warns = la->app->node_primary && la->plan.asks_to_listen && w->restarts == 0;
 	bool logs = la->app->node_log_rejections;
+	/* With take = node or relay = all, the user has asked for a cluster worker. */
+	bool reports = la->plan.asks_to_listen && la->app->take == TAKE_AUTO &&
+	               !la->app->node_primary && la->app->relay != RELAY_ALL;
 
-	if (drains || warns || logs)
-		add_var(s, 0, "BROOD_NODE_FEATURES=%d,%s,%s,%s", la->app->stop_signal,
-		    drains ? drain : "", warns ? "warn-cluster" : "", logs ? "log-rejections" : "");
+	if (drains || warns || logs || reports)
+		add_var(s, 0, "BROOD_NODE_FEATURES=%d,%s,%s,%s,%s", la->app->stop_signal,
+		    drains ? drain : "", warns ? "warn-cluster" : "", logs ? "log-rejections" : "",
+		    reports ? "report-role" : "");
 }
 
 /* Adds the preload script for Node, and the variables that it reads. */

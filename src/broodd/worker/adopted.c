@@ -44,6 +44,7 @@ static const struct field proc_fields[] = {
     REPORT("requests", requests),
     OF("has_requests", report.has_requests, FIELD_BOOL, 0),
     OF("has_errors", report.has_errors, FIELD_BOOL, 0),
+    OF("primary_skipped", report.primary_skipped, FIELD_BOOL, 0),
     REPORT("errors", errors),
     REPORT("heap_bytes", heap_bytes),
     REPORT("stolen", stolen),

@@ -32,6 +32,7 @@ static const char *const kind_names[NODE_KIND_MAX] = {
     [NODE_CLOSE] = "close",
     [NODE_LEAVES] = "exitedAfterDisconnect",
     [NODE_DRAINED] = "drained",
+    [NODE_ROLE] = "role",
     [NODE_REPLY] = "reply",
     [NODE_SOCKET_NOTIFY_CLOSE] = "NODE_SOCKET_NOTIFY_CLOSE",
     [NODE_SOCKET_GET_COUNT] = "NODE_SOCKET_GET_COUNT",
@@ -386,8 +387,8 @@ read_handle(struct reading *r)
 static enum node_kind
 kind_of_act(const char *act)
 {
-	static const enum node_kind acts[] = {
-	    NODE_ONLINE, NODE_QUERY, NODE_LISTENING, NODE_CLOSE, NODE_LEAVES, NODE_DRAINED};
+	static const enum node_kind acts[] = {NODE_ONLINE, NODE_QUERY, NODE_LISTENING, NODE_CLOSE,
+	    NODE_LEAVES, NODE_DRAINED, NODE_ROLE};
 
 	for (size_t i = 0; i < sizeof(acts) / sizeof(acts[0]); i++)
 		if (strcmp(act, kind_names[acts[i]]) == 0)

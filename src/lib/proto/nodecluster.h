@@ -33,6 +33,7 @@ enum node_kind {
 	NODE_CLOSE,
 	NODE_LEAVES, /* exitedAfterDisconnect */
 	NODE_DRAINED, /* from the preload script: its HTTP requests are done */
+	NODE_ROLE, /* from the preload script: the program has asked whether it is the primary */
 	NODE_REPLY, /* to a connection of ours */
 	NODE_SOCKET_NOTIFY_CLOSE,
 	NODE_SOCKET_GET_COUNT,
