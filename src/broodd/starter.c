@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broodd/api/reason.h"
 #include "lib/proto/msg.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -146,6 +147,7 @@ failure_to_json(int code, const char *message, const struct obituary *death)
 {
 	json_t *o = json_pack("{s:i, s:o}", "failed", code, "message", json_shown(message));
 
+	reason_describe_error(o, message);
 	if (o && death)
 		(void)json_object_set_new(
 		    o, "cause", json_string(cause_to_string(death->end.cause)));

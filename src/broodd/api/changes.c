@@ -52,6 +52,15 @@ has_no_worker(const struct app *a)
 	return a->target_len > 0;
 }
 
+void
+change_explain(struct app_change *item, const char *why)
+{
+	item->stays_stopped = item->is_exempt = false;
+	item->keys_len = 0;
+	str_reset(&item->why);
+	str_add(&item->why, why);
+}
+
 /* Decides about an app that runs, or rests, and that the configuration has. */
 static void
 compare(const struct app *a, const struct conf_app *conf, struct app_change *ret)
@@ -60,6 +69,8 @@ compare(const struct app *a, const struct conf_app *conf, struct app_change *ret
 
 	ret->kind = CHANGE_RELOAD;
 	if (!a->generation || conf_app_diff(a->generation->conf, conf, &ret->why) > 0) {
+		ret->keys_len = ret->why.len;
+		ret->stays_stopped = rests;
 		if (rests)
 			str_add(&ret->why, "; it remains stopped");
 	} else if (is_being_changed(a)) {
@@ -91,12 +102,13 @@ changes_make(const struct core *core, struct conf *conf, struct changes *ret)
 
 		item->app = conf->apps[i]->name;
 		item->kind = CHANGE_START;
-		if (a && a->wanted != APP_GO)
+		if (a && a->wanted != APP_GO) {
 			compare(a, conf->apps[i], item);
-		else
-			str_add(&item->why, conf->apps[i]->autostart
-			                        ? "not running"
-			                        : "not running; autostart = no leaves it stopped");
+			continue;
+		}
+		item->stays_stopped = !conf->apps[i]->autostart;
+		str_addf(&item->why, "not running%s",
+		    item->stays_stopped ? "; autostart = no leaves it stopped" : "");
 	}
 	for (const struct app *a = core->apps; a; a = a->next) {
 		if (a->wanted == APP_GO || conf_find_app(conf, a->name))
@@ -135,8 +147,7 @@ plan_start(struct app_change *item, const struct core *core)
 	if (is_running(a))
 		return;
 	item->kind = CHANGE_START;
-	str_reset(&item->why);
-	str_add(&item->why, "not running");
+	change_explain(item, "not running");
 }
 
 /* Code may have changed in place, which brood cannot see. */
@@ -146,7 +157,7 @@ plan_reload(struct app_change *item)
 	if (item->kind != CHANGE_KEEP)
 		return;
 	item->kind = CHANGE_RELOAD;
-	str_reset(&item->why);
+	change_explain(item, "");
 }
 
 /* Returns true if the program of a known database has shown that it is a migration, like `influxd backup`. */
@@ -180,8 +191,7 @@ plan_retries(struct changes *c, const struct core *core)
 			continue; /* a rollback is ending its retries */
 		item->kind = CHANGE_START;
 		item->is_retry = true;
-		str_reset(&item->why);
-		str_add(&item->why, "no worker is ready");
+		change_explain(item, "no worker is ready");
 	}
 }
 
@@ -204,8 +214,8 @@ changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, c
 			continue;
 		if (kind == PLAN_DEPLOY ? is_kept_service(core_find_app(core, item->app), conf)
 		                        : conf->redeploy == TRI_NO) {
-			str_reset(&item->why);
-			str_add(&item->why, "unchanged, and redeploy = no");
+			change_explain(item, "unchanged, and redeploy = no");
+			item->is_exempt = true;
 		} else {
 			plan_reload(item);
 		}
@@ -268,7 +278,7 @@ changes_select(struct changes *c, const struct core *core)
 		} else {
 			item->kind = CHANGE_KEEP;
 			item->starts = false;
-			str_reset(&item->why);
+			change_explain(item, "");
 		}
 	}
 }
@@ -290,6 +300,18 @@ changes_find(const struct changes *c, const char *app)
 	return CHANGE_KEEP;
 }
 
+static json_t *
+keys_json(const struct app_change *item)
+{
+	json_t *keys = json_array();
+
+	for (size_t at = 0, len; at < item->keys_len; at += len + strlen(", ")) {
+		len = strcspn(item->why.data + at, ",;");
+		(void)json_array_append_new(keys, json_stringn(item->why.data + at, len));
+	}
+	return keys;
+}
+
 json_t *
 changes_json(const struct changes *c)
 {
@@ -301,6 +323,11 @@ changes_json(const struct changes *c)
 		json_put_text(o, "app", c->items[i].app);
 		json_put_text(o, "action", kinds[c->items[i].kind]);
 		json_put_text(o, "why", str_text(&c->items[i].why));
+		json_put(o, "keys", keys_json(&c->items[i]));
+		if (c->items[i].stays_stopped)
+			json_put(o, "stays_stopped", json_true());
+		if (c->items[i].is_exempt)
+			json_put(o, "exempt", json_true());
 		(void)json_array_append_new(list, o);
 	}
 	return list;

@@ -36,6 +36,9 @@ struct app_change {
 	bool has_failed; /* CHANGE_RELOAD, for that reason alone */
 	bool is_retry; /* CHANGE_START of an unchanged app that is down */
 	bool starts; /* even if it is stopped */
+	bool stays_stopped; /* its settings change, but it does not start */
+	bool is_exempt; /* CHANGE_KEEP because of `redeploy` */
+	size_t keys_len; /* so many bytes of why are a list of changed keys */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };
 
@@ -51,6 +54,8 @@ struct changes {
  * Returns 0, or -ENOMEM. Call changes_done() after success. */
 int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
 void changes_done(struct changes *c);
+/* Replaces the explanation, and clears the members that describe it. */
+void change_explain(struct app_change *item, const char *why);
 /* Completes the plan for a command of that kind. named: an app that is never kept, or NULL. */
 void changes_widen(
     struct changes *c, const struct core *core, enum plan_kind kind, const char *named);

@@ -29,6 +29,7 @@ struct event_record {
 	uint32_t generation;
 	uint32_t size; /* of all of it */
 	char level;
+	struct event_codes codes;
 	char texts[]; /* event, app, text, release; each terminated */
 };
 
@@ -102,6 +103,7 @@ event_record_new(const struct journal_event *e)
 	r->generation = e->generation;
 	r->size = (uint32_t)size;
 	r->level = e->level;
+	r->codes = e->codes;
 	at = r->texts;
 	memcpy(at, e->event, event_len);
 	at += event_len + 1;
@@ -140,6 +142,7 @@ event_from_record(const struct event_record *r, struct journal_event *ret)
 	    .seq = r->seq,
 	    .wall_ms = r->wall_ms,
 	    .level = r->level,
+	    .codes = r->codes,
 	    .slot = r->slot,
 	    .pid = r->pid,
 	    .generation = r->generation,
@@ -500,6 +503,7 @@ journal_event_to_json(const struct journal_event *e)
 	json_put_count(o, "seq", e->seq);
 	json_put(o, "time", json_wall_time(e->wall_ms));
 	json_put_text(o, "event", e->event);
+	json_put_text(o, "code", e->codes.code[0] != '\0' ? e->codes.code : e->event);
 	json_put_text(o, "level", level_name(e->level));
 	if (e->app[0] != '\0')
 		json_put_text(o, "app", e->app);
@@ -511,6 +515,10 @@ journal_event_to_json(const struct journal_event *e)
 		json_put_count(o, "generation", e->generation);
 	if (e->release != NULL && e->release[0] != '\0')
 		json_put_text(o, "release", e->release);
+	if (e->codes.ready_by[0] != '\0')
+		json_put_text(o, "ready_by", e->codes.ready_by);
+	if (e->codes.cause[0] != '\0')
+		json_put_text(o, "cause", e->codes.cause);
 	json_put_text(o, "text", e->text != NULL ? e->text : "");
 	return o;
 }
@@ -519,6 +527,7 @@ json_t *
 obituary_to_json(const struct obituary *o)
 {
 	json_t *v = json_object();
+	const char *colon = strstr(o->reason, ": "); /* follows the exit status */
 	char text[ACTION_TEXT_MAX], name[16];
 
 	obituary_cause_text(o, text, sizeof(text));
@@ -542,6 +551,8 @@ obituary_to_json(const struct obituary *o)
 	json_put_count(v, "system_ms", o->end.system_us / 1000);
 	json_put_count(v, "max_rss_bytes", o->end.max_rss_bytes);
 	json_put_text(v, "reason", o->reason);
+	if (colon != NULL && (o->end.cause == CAUSE_READY_TIMEOUT || o->end.cause == CAUSE_PROBE))
+		json_put_text(v, "failure", colon + strlen(": "));
 	json_put_text(v, "last_words", o->last_words != NULL ? o->last_words : "");
 	return v;
 }

@@ -22,6 +22,13 @@
 struct journal;
 struct requestlog;
 
+/* What an event means, for programs. A member that does not apply is "". */
+struct event_codes {
+	char code[24];			/* from note_code_to_string() */
+	char ready_by[12];		/* worker_ready */
+	char cause[16];			/* worker_exit */
+};
+
 struct journal_event {
 	uint64_t seq;			/* 1, 2, 3, ...; filled by journal_add_event() */
 	uint64_t wall_ms;
@@ -33,6 +40,8 @@ struct journal_event {
 	unsigned generation;
 	const char *text;		/* copied */
 	const char *release;		/* directory of the release that it is about; copied; may be NULL */
+	const char *summary;		/* for waiting clients, and not kept; NULL: taken from text */
+	struct event_codes codes;
 };
 
 /* One record of a worker's end. */

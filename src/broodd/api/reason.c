@@ -1,9 +1,17 @@
 /*
- * reason: joins or splits the two fields of a reason.
+ * reason: joins or splits the parts of a reason; core/model/phrases.h has its form.
  */
 #include "broodd/api/reason.h"
 
 #include <string.h>
+
+#include "broodd/api/json.h"
+#include "broodd/core/model/phrases.h"
+#include "lib/proto/printable.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+#define CAUSE_END ";(\n"
 
 char *
 reason_join(char *text)
@@ -32,6 +40,44 @@ reason_make_public(char *text)
 		memmove(at + 1, end, strlen(end) + 1);
 	}
 	return text;
+}
+
+/* Appends len bytes of text, less a trailing space, to head. Frees head, and returns its content. */
+static json_t *
+finish_clause(struct str *head, const char *text, size_t len)
+{
+	json_t *clause;
+
+	str_add_n(head, text, len - (len > 0 && text[len - 1] == ' '));
+	clause = json_shown(str_text(head));
+	str_free(head);
+	return clause;
+}
+
+json_t *
+reason_cause_to_json(const char *text)
+{
+	return finish_clause(&(struct str){0}, text, strcspn(text, CAUSE_END));
+}
+
+void
+reason_describe_error(json_t *data, const char *message)
+{
+	const char *last =
+	    memmem(message, strcspn(message, CAUSE_END), PHRASE_LAST, strlen(PHRASE_LAST));
+	const char *cause = last ? last + strlen(PHRASE_LAST) : message;
+	const char *period = strstr(cause, ". ");
+	size_t len = strcspn(cause, CAUSE_END);
+	struct str subject = {0};
+
+	if (word_begins(cause + len, PHRASE_GATE) && strstr(cause, "): "))
+		len = strcspn(cause, ";\n");
+	if (period && (size_t)(period - cause) < len)
+		len = (size_t)(period - cause);
+	if (last)
+		str_addf(&subject, "%.*s: ", (int)strcspn(message, ":"), message);
+	json_put(data, "summary", finish_clause(&subject, cause, len));
+	json_put(data, "has_remedy", json_boolean(strstr(message, PHRASE_RUN)));
 }
 
 void

@@ -8,6 +8,8 @@
 #ifndef BROOD_API_REASON_H
 #define BROOD_API_REASON_H
 
+#include <jansson.h>
+
 #define REASON_OUTPUT "\x1f" /* ASCII unit separator */
 
 /* Joins the fields in place, for display. Returns text. */
@@ -16,6 +18,10 @@ char *reason_join(char *text);
 char *reason_drop_output(char *text);
 /* Removes the output and the query of a health check's URL in place. Returns text. */
 char *reason_make_public(char *text);
+/* Returns a new string with just the cause, which is the same in every message about one failure. */
+json_t *reason_cause_to_json(const char *text);
+/* Adds the members "summary" and "has_remedy" for an error's message to its data. */
+void reason_describe_error(json_t *data, const char *message);
 /* Adds the separator to a reason that was saved by brood 0.3.1 or earlier. */
 void reason_convert_old(char *text);
 

@@ -8,11 +8,14 @@
 
 #include "broodd/api/journal.h"
 #include "broodd/api/json.h"
+#include "broodd/api/reason.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/migration.h"
 #include "lib/proto/lines.h"
+#include "lib/proto/printable.h"
 #include "lib/util/colour.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 
 /* log_line_max allows 1 MiB, which would overflow a reader's queue once it is escaped. */
 #define LINE_BYTES_MAX 16384
@@ -77,6 +80,18 @@ stepfeed_line(
 	return message;
 }
 
+/* Returns where the cause begins in the text of an event. */
+static const char *
+find_cause(const struct journal_event *e)
+{
+	static const char *const of_slots[] = {"restart_delayed", "slot_failed", NULL};
+	/* The exit status is irrelevant if brood has stopped the worker. */
+	const char *colon = strstr(
+	    e->text, e->slot >= 0 && word_is(e->event, of_slots) ? ": " : ": " PHRASE_UNREADY);
+
+	return colon ? colon + strlen(": ") : e->text;
+}
+
 /* The text must contain the failure: the slot may have moved on, and secrets are masked only in the text. */
 static json_t *
 event_to_json(const struct app *a, const struct journal_event *e)
@@ -84,9 +99,14 @@ event_to_json(const struct app *a, const struct journal_event *e)
 	const struct slot *s =
 	    a && e->slot >= 0 && e->pid == 0 ? app_find_place(a, (unsigned)e->slot) : NULL;
 	json_t *event = journal_event_to_json(e);
+	const char *failure = s ? slot_get_failure(s) : NULL;
 
-	if (s && slot_get_failure(s) && strstr(e->text, slot_get_failure(s)))
-		json_put_text(event, "failure", slot_get_failure(s));
+	if (failure && strstr(e->text, failure))
+		json_put_text(event, "failure", failure);
+	else
+		failure = find_cause(e);
+	json_put(
+	    event, "summary", e->summary ? json_shown(e->summary) : reason_cause_to_json(failure));
 	return event;
 }
 

@@ -47,6 +47,7 @@ struct waiter {
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
+	bool is_run;			/* of `run_now` */
 	bool is_overruled;		/* by request_overrule() */
 	struct err skipped;		/* why it fails even if its operations succeed; or "" */
 	enum diskhint hint;		/* that goes with a failure */

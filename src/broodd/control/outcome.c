@@ -22,6 +22,13 @@ add_release(struct str *out, const struct generation *g)
 	str_addf(out, "%s (generation %u)", launch_release(g->launch), g->number);
 }
 
+static bool
+is_up(const struct app *a)
+{
+	return a->wanted == APP_RUN &&
+	       (schedule_is_set(a->generation) || app_count_ready(a) > 0 || app_is_asleep(a));
+}
+
 /* Returns the words that describe the app's state, and lead up to its release. */
 static const char *
 describe(const struct app *a)
@@ -32,7 +39,7 @@ describe(const struct app *a)
 		return "is stopped, with";
 	if (schedule_is_set(a->generation))
 		return "is scheduled, with";
-	if (app_count_ready(a) > 0 || app_is_asleep(a))
+	if (is_up(a))
 		return "runs";
 	if (app_has_ended(a))
 		return "has ended, and stays on";
@@ -73,6 +80,7 @@ app_to_json(const struct app *a)
 	json_put_text(o, "release", launch_release(a->generation->launch));
 	json_put_count(o, "generation", a->generation->number);
 	json_put_count(o, "other_workers", others);
+	json_put(o, "healthy", json_boolean(!other && is_up(a)));
 	json_put_text(o, "text", str_text(&text));
 	str_free(&text);
 	return o;

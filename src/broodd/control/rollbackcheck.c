@@ -200,7 +200,7 @@ add_remedy(struct str *out, const struct release *r, const char *instance, const
 			add_ln(&commands, r->targets.items[i], r->links.items[i]);
 	if (commands.len == 0 && current && realpath(current, now) && !path_is_inside(r->root, now))
 		add_ln(&commands, r->root, current);
-	str_addf(out, "; to finish, %srun `%sbrood reload -i %s%s%s`",
+	str_addf(out, "; to finish, %s" PHRASE_RUN "%sbrood reload -i %s%s%s`",
 	    commands.len > 0 ? "" : "change the link or path that leads there, and ",
 	    str_text(&commands), instance, app ? " " : "", app ? app : "");
 	str_free(&commands);

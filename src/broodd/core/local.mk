@@ -136,6 +136,7 @@ src_broodd_core_model_libmodel_a_SOURCES = \
 	src/broodd/core/model/names.c \
 	src/broodd/core/model/opstate.c \
 	src/broodd/core/model/opstate.h \
+	src/broodd/core/model/phrases.h \
 	src/broodd/core/model/pace.c \
 	src/broodd/core/model/pace.h \
 	src/broodd/core/model/random.c \

@@ -33,9 +33,14 @@ static const char *const worker_events[WORKER_STATE_MAX] = {
     [WORKER_STOPPING] = "worker_stopping",
 };
 
+/* The optional members of a struct journal_event. Each may be NULL. */
+struct details {
+	const char *release, *summary, *code, *ready_by, *cause;
+};
+
 static void
 record(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *release, const char *text)
+    const struct details *d, const char *text)
 {
 	struct journal_event e = {
 	    .wall_ms = clock_wall_ms(),
@@ -44,10 +49,14 @@ record(struct loop *l, enum log_level level, const char *event, const struct log
 	    .pid = who ? who->pid : 0,
 	    .generation = who ? who->generation : 0,
 	    .text = text,
-	    .release = release,
+	    .release = d->release,
+	    .summary = d->summary,
 	};
 
 	snprintf(e.event, sizeof(e.event), "%s", event);
+	snprintf(e.codes.code, sizeof(e.codes.code), "%s", d->code ? d->code : "");
+	snprintf(e.codes.ready_by, sizeof(e.codes.ready_by), "%s", d->ready_by ? d->ready_by : "");
+	snprintf(e.codes.cause, sizeof(e.codes.cause), "%s", d->cause ? d->cause : "");
 	if (who && who->app)
 		snprintf(e.app, sizeof(e.app), "%s", who->app);
 	journal_add_event(l->journal, &e);
@@ -64,14 +73,14 @@ is_routine(enum log_level level, const char *event)
 }
 
 static void vtell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *release, const char *fmt, va_list ap) __attribute__((format(printf, 6, 0)));
+    struct details d, const char *fmt, va_list ap) __attribute__((format(printf, 6, 0)));
 static void tell_about(struct loop *l, enum log_level level, const char *event,
-    const struct log_who *who, const char *release, const char *fmt, ...)
+    const struct log_who *who, struct details d, const char *fmt, ...)
     __attribute__((format(printf, 6, 7)));
 
 static void
 vtell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *release, const char *fmt, va_list ap)
+    struct details d, const char *fmt, va_list ap)
 {
 	struct str masked = {0};
 	char text[1024];
@@ -81,13 +90,13 @@ vtell(struct loop *l, enum log_level level, const char *event, const struct log_
 		secret_mask(text, &masked);
 		snprintf(text, sizeof(text), "%s", str_text(&masked));
 		str_reset(&masked);
-		secret_mask(release ? release : "", &masked);
-		release = str_text(&masked);
+		secret_mask(d.release ? d.release : "", &masked);
+		d.release = str_text(&masked);
 	}
 	log_write(l->options.dev && is_routine(level, event) ? LOG_LEVEL_DEBUG : level, event, who, "%s",
 	    text);
 	if (level != LOG_LEVEL_DEBUG)
-		record(l, level, event, who, release, text);
+		record(l, level, event, who, &d, text);
 	str_free(&masked);
 }
 
@@ -98,20 +107,27 @@ tell(struct loop *l, enum log_level level, const char *event, const struct log_w
 	va_list ap;
 
 	va_start(ap, fmt);
-	vtell(l, level, event, who, NULL, fmt, ap);
+	vtell(l, level, event, who, (struct details){0}, fmt, ap);
 	va_end(ap);
 }
 
-/* Like tell(), for an event about the release in that directory, which may be NULL. */
+/* Like tell(), for an event with details. */
 static void
 tell_about(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *release, const char *fmt, ...)
+    struct details d, const char *fmt, ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
-	vtell(l, level, event, who, release, fmt, ap);
+	vtell(l, level, event, who, d, fmt, ap);
 	va_end(ap);
+}
+
+void
+tell_effect(struct loop *l, const char *event, const char *cause, const char *effect)
+{
+	tell_about(l, LOG_LEVEL_WARN, event, NULL, (struct details){.summary = cause}, "%s: %s", cause,
+	    effect);
 }
 
 /* Returns true for a directory in releases/. release may be NULL. */
@@ -136,6 +152,7 @@ void
 tell_transition(struct loop *l, const struct action *a, const char *release)
 {
 	struct log_who who = who_of(a);
+	struct details d = {.release = release};
 	const char *event, *from, *to;
 	enum log_level level = LOG_LEVEL_INFO;
 
@@ -151,6 +168,10 @@ tell_transition(struct loop *l, const struct action *a, const char *release)
 		/* NOTE_SPARE_SERVES reports this transition. */
 		if (a->transition.from == WORKER_PARKED && a->transition.to == WORKER_STARTING)
 			event = NULL;
+		if (a->transition.to == WORKER_READY)
+			d.ready_by = ready_by_to_string(a->transition.ready_by);
+		if (strcmp(a->text, PHRASE_GOING_BACK) == 0)
+			d.code = note_code_to_string(CODE_ROLLING_BACK);
 		from = worker_state_to_string(a->transition.from);
 		to = worker_state_to_string(a->transition.to);
 	} else {
@@ -166,13 +187,13 @@ tell_transition(struct loop *l, const struct action *a, const char *release)
 		tell(l, level, event, &who, "%s -> %s (%s)", from, to, a->text);
 	else if (a->transition.to == WORKER_READY)
 		/* The text contains "ready". */
-		tell_about(l, level, event, &who, release, "%s", a->text);
+		tell_about(l, level, event, &who, d, "%s", a->text);
 	else if (a->transition.to == WORKER_STARTING && has_name(release))
-		tell_about(l, level, event, &who, release, "%s%s%s (release %s)", to,
+		tell_about(l, level, event, &who, d, "%s%s%s (release %s)", to,
 		    a->text[0] ? ": " : "", a->text, release_name(release));
 	else
 		tell_about(
-		    l, level, event, &who, release, "%s%s%s", to, a->text[0] ? ": " : "", a->text);
+		    l, level, event, &who, d, "%s%s%s", to, a->text[0] ? ": " : "", a->text);
 }
 
 void
@@ -181,16 +202,17 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 	enum log_level level = a->note.bad ? LOG_LEVEL_WARN : LOG_LEVEL_INFO;
 	const char *event = note_kind_to_string(a->note.kind), *home = l->options.directory;
 	bool has_failed = a->note.bad && a->note.kind != NOTE_ROLLOUT_WAITING;
+	struct details d = {.release = release, .code = note_code_to_string(a->code)};
 	struct log_who who = who_of(a);
 
 	if (a->note.kind == NOTE_SHUTDOWN)
 		tell(l, LOG_LEVEL_INFO, event, NULL, "stopping: %s", a->text);
 	else if (release && a->worker == 0 &&
 	         (has_name(release) || (home && strcmp(release, home) != 0)))
-		tell_about(l, level, event, &who, release, "%s (%srelease %s)", a->text,
+		tell_about(l, level, event, &who, d, "%s (%srelease %s)", a->text,
 		    has_failed ? "failed " : "", release_name(release));
 	else
-		tell_about(l, level, event, &who, release, "%s", a->text);
+		tell_about(l, level, event, &who, d, "%s", a->text);
 }
 
 void
@@ -202,6 +224,7 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	    .pid = o->pid,
 	    .generation = o->generation,
 	};
+	struct details d = {.release = release, .cause = cause_to_string(o->end.cause)};
 	/* The cause is added only if the text does not contain it. */
 	bool with_cause = o->end.expected || o->end.cause == CAUSE_OPERATOR;
 	const struct app *app = core_find_app(l->core, o->app);
@@ -216,7 +239,7 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	units_format_age_ms(o->end.uptime_us / 1000, age, sizeof(age));
 	/* First the record, since hooks take the last words from there. */
 	journal_add_obituary(l->journal, o);
-	tell_about(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who, release,
+	tell_about(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who, d,
 	    "%s (after %s%s%s%s)", text, age,
 	    lacks_readiness ? ", never ready" : "", with_cause ? ", " : "",
 	    o->end.done      ? "done"

@@ -17,6 +17,8 @@ struct obituary;
  * cluster. Events at LOG_LEVEL_DEBUG go to the log only. */
 void tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+/* Warns about the whole cluster with "CAUSE: EFFECT". cause must not contain secrets. */
+void tell_effect(struct loop *l, const char *event, const char *cause, const char *effect);
 
 /* ACTION_TRANSITION and ACTION_NOTE are performed here. release: the directory of the release that the
  * event is about, or NULL. */

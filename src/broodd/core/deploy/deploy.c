@@ -190,6 +190,21 @@ remove_added(struct core *c)
 	return any;
 }
 
+static void
+blame_culprit(const struct core *c, char text[ACTION_TEXT_MAX])
+{
+	text_format(text, "the deploy of %s failed", c->deploy.culprit);
+}
+
+bool
+deploy_has_taken_back(const struct app *a)
+{
+	char text[ACTION_TEXT_MAX];
+
+	blame_culprit(a->core, text);
+	return strcmp(a->rollout.reason, text) == 0;
+}
+
 /* Rolls back the steps that began last, and ends those that have not begun. A release command or a job may finish
  * first, because a migration that is cut short does more harm than one that is complete. */
 static bool
@@ -199,7 +214,7 @@ advance_back(struct core *c)
 	unsigned last = 0;
 	bool any = false;
 
-	text_format(text, "the deploy of %s failed", c->deploy.culprit);
+	blame_culprit(c, text);
 	FOREACH_PLANNED (c, a)
 		if (a->ops->step.round > last && !waits_for_own_worker(a))
 			last = a->ops->step.round;

@@ -28,6 +28,8 @@ bool deploy_lets_job_run(const struct app *job);
 bool deploy_advance(struct core *c);
 /* The step at the head of the app's queue is about to end with this failure, which fails its deploy. */
 void deploy_on_failure(struct app *a, const char *reason);
+/* Returns true if the app's rollout is failing only because another app has failed the deploy. */
+bool deploy_has_taken_back(const struct app *a);
 /* Ends all steps of a deploy that has not begun, with a failure. */
 void deploy_cancel(struct core *c, unsigned number, const char *reason);
 

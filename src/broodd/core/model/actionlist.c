@@ -177,6 +177,14 @@ note_worker(struct worker *w, enum note_kind kind, bool bad, const char *fmt, ..
 }
 
 void
+note_set_code(struct core *c, enum note_code code)
+{
+	/* If the note was lost, make_room() has also removed all earlier ones. */
+	if (c->out->len > 0 && c->out->items[c->out->len - 1].kind == ACTION_NOTE)
+		c->out->items[c->out->len - 1].code = code;
+}
+
+void
 text_set(char dst[ACTION_TEXT_MAX], const char *src)
 {
 	/* src may lie inside dst. */

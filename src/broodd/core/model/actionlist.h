@@ -29,6 +29,8 @@ void note_slot(struct slot *s, enum note_kind kind, bool bad, const char *fmt, .
     __attribute__((format(printf, 4, 5)));
 void note_worker(struct worker *w, enum note_kind kind, bool bad, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
+/* Sets the code of the note that was just added. */
+void note_set_code(struct core *c, enum note_code code);
 /* Texts that are too long are cut without an error: only people read them. */
 void text_set(char dst[ACTION_TEXT_MAX], const char *src);
 void text_format(char dst[ACTION_TEXT_MAX], const char *fmt, ...)

@@ -227,6 +227,19 @@ static const char *const ready_bys[READY_BY_MAX] = {
     [READY_BY_EXEC] = "exec",
 };
 
+static const char *const note_codes[CODE_MAX] = {
+    [CODE_NONE] = "",
+    [CODE_CHECK_SKIPPED] = "check_skipped",
+    [CODE_DEPENDENCY_WAITING] = "dependency_waiting",
+    [CODE_OTHER_APP_FAILED] = "other_app_failed",
+    [CODE_READY_UNSIGNALED] = "ready_unsignaled",
+    [CODE_REJECTION_PENDING] = "rejection_pending",
+    [CODE_REPORT_IGNORED] = "report_ignored",
+    [CODE_REPORT_UNNEEDED] = "report_unneeded",
+    [CODE_ROLLING_BACK] = "rolling_back",
+    [CODE_STOP_ABORTED] = "stop_aborted",
+};
+
 static const char *const probe_kinds[PROBE_KIND_MAX] = {
     [PROBE_NONE] = "none",
     [PROBE_ACCEPT] = "accept",
@@ -328,6 +341,12 @@ const char *
 note_kind_to_string(enum note_kind kind)
 {
 	return NAME_OF(note_kinds, kind);
+}
+
+const char *
+note_code_to_string(enum note_code code)
+{
+	return NAME_OF(note_codes, code);
 }
 
 const char *

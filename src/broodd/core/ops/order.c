@@ -129,6 +129,7 @@ order_tell(struct app *a)
 	a->ops->told = true;
 	note_app(a, NOTE_ORDER_WAITING, false, "%s once %s is up (see `after`)",
 	    a->ops->kind == OP_RESTART ? "restarts" : "starts", other->name);
+	note_set_code(a->core, CODE_DEPENDENCY_WAITING);
 }
 
 /* Returns true if an earlier run has shown that the app is no daemon. */

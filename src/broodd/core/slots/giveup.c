@@ -146,7 +146,7 @@ give_up_past_limit(struct core *c)
 
 			if (!is_past_limit(s) || s->next)
 				continue;
-			text_format(text, "%u failed starts, last: %s", s->backoff.boot_run,
+			text_format(text, "%u failed starts" PHRASE_LAST "%s", s->backoff.boot_run,
 			    s->reason + s->cause_at);
 			slot_set_state(s, SLOT_RESTING, text); /* the only way to failed */
 			give_up(s, text);
@@ -180,12 +180,12 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 
 	if (backoff_is_over(&s->backoff, conf, now_us)) {
 		units_format_duration_ms(conf->crash_window_ms, window, sizeof(window));
-		text_format(text, "%u crashes within %s (crash_limit), last: %s", conf->crash_limit,
-		    window, d->reason);
+		text_format(text, "%u crashes within %s (crash_limit)" PHRASE_LAST "%s",
+		    conf->crash_limit, window, d->reason);
 		return true;
 	}
 	if (schedule_is_set(s->generation)) {
-		text_format(text, "%u attempts failed (restart_limit), last: %s",
+		text_format(text, "%u attempts failed (restart_limit)" PHRASE_LAST "%s",
 		    conf->restart_limit, d->reason);
 		return conf->restart_limit > 0 && s->backoff.boot_run + 1 >= conf->restart_limit;
 	}
@@ -194,7 +194,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 	is_shared_spent = spends_shared_limit(a, conf);
 	if (!backoff_is_last_start(&s->backoff, conf, now_us) ||
 	    (conf->restart_limit_unset && a->ever_ready)) {
-		text_format(text, "%llu failed starts within %us, last: %s",
+		text_format(text, "%llu failed starts within %us" PHRASE_LAST "%s",
 		    (unsigned long long)s->restarts + 1,
 		    (unsigned)((now_us - a->first_us + 999999) / 1000000), d->reason);
 		return (is_shared_spent || (s->backoff.is_waived && !down_has_served(a))) &&
@@ -206,7 +206,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 		waive(s, d);
 		return false;
 	}
-	text_format(text, "%u failed starts within %us, last: %s", conf->restart_limit,
+	text_format(text, "%u failed starts within %us" PHRASE_LAST "%s", conf->restart_limit,
 	    (unsigned)(conf->restart_window_ms / 1000), d->reason);
 	return enforce_limit(s, d);
 }
