@@ -31,6 +31,9 @@ struct op;
 
 /* Ends the message of a rollback that has no release to return to. */
 #define ROLLBACK_IN_PLACE "check out the old code or move its link back, and run `brood deploy`"
+#define ROLLBACK_NO_RELEASE                                                                      \
+	"nothing to roll back to: there is no earlier release, and brood cannot undo an update " \
+	"in place; " ROLLBACK_IN_PLACE
 
 /* Counts a change of what this header describes, or of an operation that brings a release. */
 void rollback_touch(struct app *a);

@@ -320,15 +320,13 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		    "name each app instead, as in `brood rollback %s`",
 		    moved->name);
 	else if (is_overwritten)
-		text_set(text, "nothing to roll back to: the last operation changed no "
-		               "settings; " ROLLBACK_IN_PLACE);
+		text_set(text, ROLLBACK_NO_RELEASE);
 	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
 		    "cannot roll back: the last deploy removed an app; deploy the earlier "
 		    "release instead, or run `brood rollback APP`");
 	else if (change == 0)
-		text_set(text,
-		    "nothing to roll back to: no deploy has replaced a release; " ROLLBACK_IN_PLACE);
+		text_set(text, ROLLBACK_NO_RELEASE);
 	else
 		return false;
 	return true;
