@@ -10,6 +10,7 @@
 #include "action_rules.h"
 #include "checks.h"
 #include "clients.h"
+#include "database.h"
 #include "gate.h"
 #include "listeners.h"
 #include "machine.h"
@@ -294,6 +295,10 @@ on_probe(struct sim *s, const struct action *a)
 		return;
 	if (p->launch->is_shared) {
 		shared_on_probe(s, (int)(p - s->procs), a->probe.kind);
+		return;
+	}
+	if (s->database) {
+		database_on_probe(s, (int)(p - s->procs), a->probe.kind);
 		return;
 	}
 	if (p->launch->status != 0) {
@@ -594,6 +599,7 @@ perform_action(struct sim *s, const struct action *a)
 	    a->slot, a->generation, (int)a->pid, a->worker, a->text);
 	s->cov->actions[a->kind]++;
 	checks_judge_action(s, a);
+	database_judge_action(s, a);
 	switch (a->kind) {
 	case ACTION_SPAWN:
 		on_spawn(s, a);

@@ -1,7 +1,7 @@
 /*
  * The rule: a rollout never ends a worker that passes the check for one that answers it with 500. It applies with
- * ready = auto and not to a rollback, so these runs have no others. Nor is a release refused that answers 503, or
- * that fails only as the old one does in an outage.
+ * ready = auto. Nor is a release refused that answers 503, or that fails only as the old one does in an outage.
+ * A rollback never waits for the check.
  */
 #include "checks.h"
 
@@ -45,6 +45,8 @@ checks_on_probe(struct sim *s, int i, enum probe_kind kind)
 	bool is_gate = kind == PROBE_HTTP || kind == PROBE_COMPARE;
 	int status = kind == PROBE_HTTP ? p->launch->status : PASSES;
 
+	if (is_gate && s->checks.is_rolling_back)
+		wrong(s, "a rollback waits for the health check");
 	ev.probed.kind = kind;
 	ev.probed.has_timed_out = kind == PROBE_COMPARE && !s->checks.has_outage && chance(s, 30) &&
 	                          s->now < p->born_at + BUSY_US;
@@ -86,9 +88,8 @@ checks_judge_action(struct sim *s, const struct action *a)
 		    "a release is refused that passes its check, is waiting, or meets an outage");
 }
 
-/* `kind` selects the socket and the settings, which all releases of one run have in common. */
-static struct launch *
-fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
+struct launch *
+checks_fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
 {
 	struct launch *l;
 	struct conf_app *c;
@@ -120,6 +121,16 @@ fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
 	return l;
 }
 
+static void
+roll_back(struct sim *s)
+{
+	struct event ev = {.kind = EVENT_ROLLBACK, .app = s->names[0], .request = next_request(s)};
+
+	s->checks.is_rolling_back = true;
+	step(s, &ev);
+	run_until(s, s->now + 15 * SEC);
+}
+
 void
 live_with_health_check(struct sim *s)
 {
@@ -131,7 +142,7 @@ live_with_health_check(struct sim *s)
 	s->apps = 1;
 	s->steered[0] = chance(s, 65);
 	s->proves = chance(s, 50);
-	s->checks.serving = fill_release(s, &first, kind, PASSES);
+	s->checks.serving = checks_fill_release(s, &first, kind, PASSES);
 	start.request = next_request(s);
 	step(s, &start);
 	run_until(s, s->now + 15 * SEC);
@@ -140,7 +151,7 @@ live_with_health_check(struct sim *s)
 		int status = chance(s, 50) ? FAILS : chance(s, 30) ? WAITS : PASSES;
 
 		s->checks.has_outage = status == PASSES && chance(s, 40);
-		s->checks.offered = fill_release(s, &reload.target, kind, status);
+		s->checks.offered = checks_fill_release(s, &reload.target, kind, status);
 		reload.target.workers = first.workers;
 		reload.request = next_request(s);
 		step(s, &reload);
@@ -148,4 +159,6 @@ live_with_health_check(struct sim *s)
 		if (s->checks.offered)
 			wrong(s, "a reload with a health check does not end");
 	}
+	if (!s->wrong)
+		roll_back(s);
 }

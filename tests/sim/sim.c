@@ -9,6 +9,7 @@
 #include "checks.h"
 #include "clients.h"
 #include "comeback.h"
+#include "database.h"
 #include "latefailure.h"
 #include "listeners.h"
 #include "liveness.h"
@@ -196,6 +197,16 @@ live_with_check(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a database outage begins");
+	live_through_database_outage(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -211,6 +222,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_shared_socket(seed, cov, log);
 	if (!what && seed % 20 == 9)
 		return live_with_check(seed, cov, log);
+	if (!what && seed % 20 == 14)
+		return live_with_database(seed, cov, log);
 	if (!what && seed % 5 == 3)
 		return live_with_own_ports(seed, cov, log);
 	if (what || seed % 10 != 1)

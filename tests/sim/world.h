@@ -362,7 +362,9 @@ struct sim {
 	struct {
 		const struct launch *serving, *offered; /* NULL: no reload is waiting */
 		bool has_outage; /* checks.c: every worker fails the checks of the gate */
+		bool is_rolling_back;
 	} shared, checks; /* sharedsocket.c and checks.c */
+	struct database *database; /* database.c; NULL in other runs */
 	struct {
 		unsigned setup;
 		bool has_defaults; /* so the outcome of each reload is known */
