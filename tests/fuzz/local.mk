@@ -61,6 +61,11 @@ tests_fuzz_fuzz_releasefile_SOURCES = tests/fuzz/fuzz_releasefile.c $(fuzz_drive
 tests_fuzz_fuzz_releasefile_LDADD = $(MASTER_LIBS)
 tests_fuzz_fuzz_releasefile_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_statusline
+tests_fuzz_fuzz_statusline_SOURCES = tests/fuzz/fuzz_statusline.c $(fuzz_driver)
+tests_fuzz_fuzz_statusline_LDADD = $(MASTER_LIBS)
+tests_fuzz_fuzz_statusline_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_threaddump
 tests_fuzz_fuzz_threaddump_SOURCES = tests/fuzz/fuzz_threaddump.c $(fuzz_driver)
 tests_fuzz_fuzz_threaddump_LDADD = $(PROTO_LIBS)

@@ -1,5 +1,5 @@
 /*
- * The master reads nothing of a response but the status line.
+ * The master reads nothing of a response but its final status line.
  */
 #include "broodd/probe/response.h"
 
@@ -8,6 +8,9 @@
 #include <string.h>
 
 #include "lib/util/str.h"
+
+#define INTERIM_BYTES_MAX   65536
+#define SWITCHING_PROTOCOLS 101 /* no final response follows it */
 
 /* Returns the status of a status line, 503 for "HTTP/1.1 503 Service Unavailable", and where the
  * number begins. Returns 0 if this is no status line. */
@@ -30,6 +33,32 @@ parse_status(const char *line, size_t len, size_t *ret_at)
 		return 0;
 	*ret_at = at;
 	return (line[at] - '0') * 100 + (line[at + 1] - '0') * 10 + line[at + 2] - '0';
+}
+
+static bool
+begins_interim(const char *text, size_t len)
+{
+	const char *end = memchr(text, '\n', len);
+	size_t at;
+	int status = end ? parse_status(text, (size_t)(end - text), &at) : 0;
+
+	return status / 100 == 1 && status != SWITCHING_PROTOCOLS;
+}
+
+/* An interim response has no body, so it ends with its first empty line (RFC 9110, section 15.2). */
+size_t
+response_skip_interim(struct interim *state, const char *text, size_t len)
+{
+	size_t n = 0;
+
+	for (; n < len && state->skipped < INTERIM_BYTES_MAX; n++, state->skipped++) {
+		if (!state->is_open && !begins_interim(text + n, len - n))
+			break;
+		state->is_open = text[n] != '\n' || state->has_text;
+		if (text[n] != '\r')
+			state->has_text = text[n] != '\n';
+	}
+	return n;
 }
 
 static void
