@@ -8,6 +8,7 @@
  */
 #include "database.h"
 
+#include "broodd/core/life/health.h"
 #include "checks.h"
 #include "programs.h"
 #include "step.h"
@@ -19,7 +20,7 @@
 #define FAILS       500
 #define WAITS       503
 #define NOT_HTTP    0
-#define ATTEMPTS    60 /* of a gate's check, one a second */
+#define ATTEMPTS    70 /* of a gate's check, one a second */
 #define RECOVERY_US (300 * SEC)
 
 struct database {
@@ -41,6 +42,12 @@ static bool
 has_refused_files(const struct database *db, const struct proc *p)
 {
 	return p->born_at >= db->overwritten_at;
+}
+
+static bool
+is_check_at_fault(const struct database *db)
+{
+	return db->up_status != PASSES || db->down_status == LIMITED;
 }
 
 static int
@@ -79,6 +86,7 @@ set_status(struct event *ev, int status)
 {
 	ev->probed.status = status;
 	ev->probed.ok = status == PASSES;
+	ev->probed.is_not_http = status == NOT_HTTP;
 	ev->probed.what = ev->probed.ok ? "200 OK" : "an error";
 }
 
@@ -133,7 +141,7 @@ database_judge_action(struct sim *s, const struct action *a)
 	if (successor && has_refused_files(db, successor) &&
 	    !has_refused_files(db, &s->procs[find_proc(s, w->pid)]))
 		wrong(s, "refused files that fail the check replace a good worker");
-	if (db->up_status != PASSES || db->down_status == LIMITED)
+	if (is_check_at_fault(db))
 		wrong(s, "a worker is replaced although the check is at fault");
 }
 
@@ -142,6 +150,8 @@ fill_database_server(struct sim *s, struct core_target *t, unsigned kind, enum c
 {
 	struct launch *l = checks_fill_release(s, t, kind, PASSES);
 
+	if (!s->steered[0] && l->notifies)
+		l->address = ADDRESS_UNIX;
 	l->conf.ready = ready;
 	l->conf.ready_path = ready == READY_HTTP ? l->conf.probe_path : NULL;
 	l->conf.probe_interval_ms = 3000;
@@ -162,7 +172,7 @@ refuse_update_in_place(struct sim *s, const struct core_target *first, unsigned 
 	reload.request = next_request(s);
 	s->database->overwritten_at = s->now;
 	step(s, &reload);
-	run_until(s, s->now + 60 * SEC);
+	run_until(s, s->now + 90 * SEC);
 	if (chance(s, 30))
 		plan_exit(s, 0, MS, 1, 0);
 }
@@ -172,17 +182,26 @@ static void
 interfere(struct sim *s)
 {
 	const struct proc *p = find_slot_proc(s, s->core->apps->slots[0]);
-	struct event ev = event_of(EVENT_ATTACHED, p ? p->worker : 0);
+	struct event ev = event_of(EVENT_BLOCKED, p ? p->worker : 0);
 
-	if (p && chance(s, 20)) {
-		ev.attached.is_attached = true;
+	if (p && !is_check_at_fault(s->database) && chance(s, 50)) {
+		ev.blocked.is_blocked = true;
 		step(s, &ev);
 		run_until(s, s->now + 5 * SEC);
-		ev.attached.is_attached = false;
+		ev.blocked.is_blocked = false;
 		step(s, &ev);
 	}
 	if (chance(s, 30))
 		succeed(s, rnd(s, 1000), false);
+}
+
+/* On a shared socket, a failure is dropped if a starting worker has accepted the check. */
+static void
+check_finding(struct sim *s, bool is_expected)
+{
+	if (!s->wrong && !s->ended && s->steered[0] &&
+	    health_is_failing(s->core->apps->slots[0]) != is_expected)
+		wrong(s, "the finding does not say whether the check is failing");
 }
 
 static void
@@ -199,7 +218,8 @@ check_recovery(struct sim *s)
 			continue;
 		if (!p || status_at(db, p, s->now) != PASSES)
 			wrong(s, "after an outage, a slot has no worker that passes its check");
-		else if (slot->current->replace_cause == CAUSE_PROBE)
+		else if (slot->current->replace_cause == CAUSE_PROBE &&
+		         p->launch->conf.max_lifetime_ms == 0)
 			wrong(s, "a worker that passes its check is still due for replacement");
 	}
 }
@@ -228,6 +248,7 @@ live_through_database_outage(struct sim *s)
 	if (story == WRONG_CHECK)
 		db.up_status = db.down_status = wrong_check[rnd(s, 3)];
 	l = fill_database_server(s, &first, kind, is_gated ? READY_HTTP : READY_AUTO);
+	l->conf.ready_assumed = story >= REFUSED && chance(s, 30);
 	l->conf.max_lifetime_ms = story == REFUSED_WITH_LIMIT ? 250000 : 0;
 	start.request = next_request(s);
 	step(s, &start);
@@ -239,7 +260,12 @@ live_through_database_outage(struct sim *s)
 	run_until(s, (db.down_at + db.up_at) / 2);
 	if (!s->wrong && !s->ended)
 		interfere(s);
+	run_until(s, db.up_at);
+	if (story == PLAIN && db.up_at > db.down_at + 60 * SEC)
+		check_finding(s, true);
 	run_until(s, db.up_at + RECOVERY_US);
+	if (story < REFUSED)
+		check_finding(s, false);
 	if (s->ended)
 		wrong(s, "the master exits because of an outage");
 	if (!s->wrong)

@@ -18,13 +18,18 @@ else:
     with contextlib.suppress(OSError):
         os.unlink(where)
     listener = socket.create_server(where, family=socket.AF_UNIX)
+if "dual" in ways:
+    twin = socket.create_server(("::", int(where)), family=socket.AF_INET6)
 if "deferred" in ways:
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, 600)
 while True:
     with listener.accept()[0] as client, client.makefile("rb") as request, contextlib.suppress(OSError):
         head = b"".join(iter(lambda: request.readline().strip(), b""))
         if head.startswith(b"GET /"):
+            if release == "dies":
+                os._exit(3)
             is_sick = os.path.exists("outage") or os.path.exists(f"sick{os.getpid()}")
+            is_sick = is_sick and not head.startswith(b"GET /live")
             status = "500" if is_sick else release if release.isdigit() else "200"
             open("requests", "ab").write(head + b"\n")
             client.sendall(f"HTTP/1.0 {status} X\r\n\r\n{release}".encode())
@@ -80,6 +85,28 @@ guards_deploys() {
 @test "a probe stops it without steering, also if the server defers accept()" {
 	export BROOD_STEER_SWAP=no
 	guards_deploys "$PORT deferred"
+}
+
+@test "a probe stops it without steering, if one port is bound on IPv4 and IPv6" {
+	need_facility ipv6
+	export BROOD_STEER_SWAP=no
+	guards_deploys "$PORT dual"
+}
+
+@test "a refusal says that the worker died during its check" {
+	start_web "$PORT" 'probe = http:/' 'probe_interval = 1h'
+	echo dies > release
+	run -1 ctl reload web
+	[[ $output == *"exit 3 during its health check"* ]]
+	stop_master
+}
+
+@test "the old worker is compared on the path of ready, not that of probe" {
+	start_web "$PORT" 'ready = http:/' 'ready_assumed = yes' 'ready_timeout = 2s' 'probe = http:/live'
+	touch outage
+	run -0 ctl reload web
+	[[ $output == *"the old worker does not pass it either"* ]]
+	stop_master
 }
 
 @test "a probe stops it on a UNIX socket" {

@@ -94,6 +94,7 @@ long_system_tests = \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
 	tests/system/304-verdicts.bats \
+	tests/system/306-outages.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/232-recipes-hosts.bats \
 	tests/system/110-ring.bats \

@@ -3,6 +3,8 @@
  */
 #include "core_support.h"
 
+#include "broodd/core/life/health.h"
+
 enum { OLD = 1, NEW = 2 };
 
 static const struct worker *
@@ -111,6 +113,7 @@ static const struct {
     {500, 200, 30, true, false},
     {404, 200, 60, true, false},
     {0, 200, 60, true, false},
+    {500, 429, 30, true, false},
     {500, 500, 0, false, true},
     {500, 0, 30, false, true},
     {0, 0, 0, false, true},
@@ -265,6 +268,65 @@ START_TEST(a_second_address_draws_one_warning)
 }
 END_TEST
 
+/* Bit 0: the old worker fails too. Bit 1: brood had to guess the UNIX socket. */
+START_TEST(a_lenient_readiness_check_compares_a_503)
+{
+	bool is_outage = _i & 1, is_unix = _i & 2;
+
+	conf.ready = READY_HTTP;
+	conf.ready_path = conf.probe_path;
+	roll_out(0, is_unix ? "unix:/web.sock" : "tcp:0.0.0.0:80");
+	if (!is_unix)
+		listens(NEW, "tcp:[::]:80");
+	(void)keep_responding(503, is_outage ? 503 : 200);
+	assert_verdict(!is_outage && !is_unix);
+}
+END_TEST
+
+START_TEST(an_unknown_result_of_the_old_worker_excuses_nobody)
+{
+	roll_out(STEERED, "tcp:*:80");
+	report(NEW, PROBE_HTTP, 500);
+	take(&(struct event){.kind = EVENT_PROBED,
+	    .worker = NEW,
+	    .probed = {.kind = PROBE_COMPARE, .unknown = true, .what = "out of memory"}});
+	(void)keep_responding(500, 200);
+	assert_verdict(true);
+}
+END_TEST
+
+/* --- periodic checks ------------------------------------------------------------------------- */
+
+static const struct {
+	int neighbor_status, status;
+	bool counts;
+	unsigned next_s;
+} first_results[] = {
+    {500, 500, true, 10},
+    {404, 404, false, 10},
+    {200, 404, true, 10},
+    {200, 429, false, 10},
+    {400, 400, false, 86400},
+    {200, 400, true, 10},
+};
+
+START_TEST(a_rejected_check_counts_only_if_the_release_has_passed_it)
+{
+	configure_as(target(STEERED, 2), 0, 1);
+	for (worker_id id = 1; id <= 2; id++) {
+		spawned(id);
+		listens(id, "tcp:*:80");
+	}
+	later(10 * SEC);
+	report(1, PROBE_HEALTH, first_results[_i].neighbor_status);
+	report(2, PROBE_HEALTH, first_results[_i].status);
+	ck_assert_uint_eq(worker(2)->serving.probe_failures, first_results[_i].counts);
+	ck_assert_int_eq(worker(2)->serving.skip_reason[0] == '\0', first_results[_i].counts);
+	ck_assert_uint_eq(worker(2)->probe.due_us, now + first_results[_i].next_s * SEC);
+	ck_assert(!worker(2)->serving.was_skipped); /* that would move the check to a UNIX socket */
+}
+END_TEST
+
 /* --- periodic checks on a shared socket ------------------------------------------------------ */
 
 static void
@@ -316,7 +378,11 @@ START_TEST(a_server_that_never_spoke_http_is_rarely_checked)
 	later(10 * SEC);
 	take(&(struct event){.kind = EVENT_PROBED,
 	    .worker = 1,
-	    .probed = {.kind = PROBE_HEALTH, .is_shared = true, .acceptor = 1, .what = "closed"}});
+	    .probed = {.kind = PROBE_HEALTH,
+	        .is_shared = true,
+	        .is_not_http = true,
+	        .acceptor = 1,
+	        .what = "closed"}});
 	ck_assert_uint_eq(worker(1)->probe.due_us, now + 300 * SEC);
 }
 END_TEST
@@ -357,6 +423,18 @@ START_TEST(failures_are_only_shown_until_a_check_has_passed)
 }
 END_TEST
 
+START_TEST(a_failing_check_is_shown_until_one_passes)
+{
+	start_two();
+	second_accepts_both(500);
+	ck_assert(!health_is_failing(worker(1)->slot));
+	second_accepts_both(500);
+	ck_assert(health_is_failing(worker(1)->slot));
+	second_accepts_both(200);
+	ck_assert(!health_is_failing(worker(1)->slot) && !health_is_failing(worker(2)->slot));
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -375,6 +453,11 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_server_that_never_spoke_http_is_rarely_checked);
 	tcase_add_test(tc, a_check_that_nobody_accepts_ends_the_last_pass);
 	tcase_add_test(tc, a_timeout_is_only_shown);
+	tcase_add_test(tc, a_failing_check_is_shown_until_one_passes);
+	tcase_add_test(tc, an_unknown_result_of_the_old_worker_excuses_nobody);
+	tcase_add_loop_test(tc, a_lenient_readiness_check_compares_a_503, 0, 4);
+	tcase_add_loop_test(tc, a_rejected_check_counts_only_if_the_release_has_passed_it, 0,
+	    sizeof(first_results) / sizeof(*first_results));
 	tcase_add_test(tc, failures_are_only_shown_until_a_check_has_passed);
 }
 

@@ -8,6 +8,7 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/model/generation.h"
+#include "broodd/core/deploy/gatecheck.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/oom.h"
 #include "broodd/core/life/recycle.h"
@@ -250,6 +251,7 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end.was_ready = w->ready_us != 0;
 	d.end.uptime_us = c->now_us - w->spawned_us;
 	d.permanent = is_permanent(w, &d);
+	d.was_being_checked = gatecheck_is_in_flight(w);
 	describe_end(w, &d, text);
 	d.port_taken =
 	    ev->exited.port_taken && w->cause == CAUSE_NONE && d.end.code != 0 && !d.end.was_ready;

@@ -4,6 +4,7 @@
  * that was moved to another worker is repeated.
  *
  * On a shared socket, each worker's timer still sends a check, but it counts for the worker that accepts it.
+ * judge_failure() in health.c decides which failures count.
  */
 #ifndef BROOD_CORE_HEALTH_H
 #define BROOD_CORE_HEALTH_H
@@ -13,6 +14,7 @@
 
 struct event;
 struct queue_sample;
+struct slot;
 struct worker;
 
 /* Has a new master repeat the check that was under way. */
@@ -21,7 +23,13 @@ void health_resume(struct worker *w);
 uint64_t health_deadline_us(const struct worker *w);
 /* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
 bool health_holds_queue(const struct worker *w);
+/* Returns true if the worker was to be replaced only for failing its checks, and has passed one since. */
+bool health_has_recovered(const struct worker *w);
+/* Returns true if the slot is serving, but its checks keep failing. This is only shown. */
+bool health_is_failing(const struct slot *s);
 
+/* Records that the worker has passed the check of `probe`, periodically or at the gate. */
+void health_record_pass(struct worker *w);
 /* The worker's timer `probe` is due. */
 void health_on_due(struct worker *w);
 /* A sample of the worker's queue. */

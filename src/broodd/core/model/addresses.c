@@ -51,6 +51,19 @@ addresses_find_port(const struct addresses *at, const char *address)
 	return NULL;
 }
 
+unsigned
+addresses_count_distinct(const struct addresses *at)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < at->len; i++) {
+		const char *first = addresses_find_port(at, at->text[i]);
+
+		n += !first || first == at->text[i];
+	}
+	return n;
+}
+
 void
 addresses_add(struct addresses *at, const char *address)
 {

@@ -20,6 +20,8 @@ bool addresses_contain(const struct addresses *at, const char *address);
 unsigned addresses_count_unix(const struct addresses *at);
 /* Returns an address of the list that has the same port as `address`, or NULL. */
 const char *addresses_find_port(const struct addresses *at, const char *address);
+/* Returns the number of addresses, counting each port once: many servers bind theirs on both IPv4 and IPv6. */
+unsigned addresses_count_distinct(const struct addresses *at);
 /* Adds the address, unless the list has it or is full. */
 void addresses_add(struct addresses *at, const char *address);
 void addresses_remove(struct addresses *at, const char *address);

@@ -193,6 +193,7 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_RECOVERED] = "recovered",
     [NOTE_STRANDED] = "stranded",
     [NOTE_PROBE_FAILED] = "probe_failed",
+    [NOTE_PROBE_RECOVERED] = "probe_recovered",
     [NOTE_CHECK_DOUBTFUL] = "probe_doubtful",
     [NOTE_HELD_OFF] = "held_off",
     [NOTE_SPARE_SERVES] = "spare_serves",

@@ -82,6 +82,11 @@ struct slot {
 	uint64_t owed_us; /* when the spare is started that makes up for the one it took */
 	bool recycled; /* its worker is being replaced because of a limit */
 
+	/* Health checks, across its workers (health.c) */
+	unsigned unhealthy_run; /* workers in a row that were replaced for failing them */
+	unsigned failed_checks; /* in a row, of those that were sent for this slot */
+	int check_status; /* the HTTP status of the last of those, or 0 */
+
 	/* For `brood why`, `brood status` and the log */
 	uint64_t restarts; /* unplanned, in the life of the app */
 	uint64_t stalls;

@@ -136,6 +136,9 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		deploy_on_failure(a, text);
 	if (failed && op->deploy != 0 && !op->step.undoes)
 		rollback_reject(a, code);
+	if (failed && g && a->served && g != a->served &&
+	    g->release.place == a->served->release.place)
+		a->refused_in_place_us = a->core->now_us;
 	if (op->deploy != 0)
 		rollback_touch(a);
 	if (op == a->ops)

@@ -77,6 +77,7 @@ slot_set_generation(struct slot *s, struct generation *g)
 	/* The deaths of another program say nothing about this one. */
 	backoff_clear(&s->backoff);
 	s->app->crash_log = (struct crash_log){0};
+	s->failed_checks = 0;
 	s->owed_us = s->early_us = 0;
 	s->early = false;
 }
