@@ -758,6 +758,12 @@ start_command(const struct cli *cli, struct target *t, bool replaces)
 	return code;
 }
 
+static bool
+is_missing_file(const char *word)
+{
+	return strpbrk(word, "./") && !strchr(word, ' ') && access(word, F_OK) < 0 && errno == ENOENT;
+}
+
 /* Explains a word that is no app. */
 static void
 hint_at_file(const struct cli *cli, const char *word)
@@ -767,8 +773,7 @@ hint_at_file(const struct cli *cli, const char *word)
 
 	if (program_advise(word, &advice))
 		cli_hint(cli, "%s", str_text(&advice));
-	else if (strpbrk(word, "./") && !strchr(word, ' ') && access(word, F_OK) < 0 &&
-	         errno == ENOENT && (cwd = cwd_as_named(getenv("PWD"))))
+	else if (is_missing_file(word) && (cwd = cwd_as_named(getenv("PWD"))))
 		nofile_hint(cli, cwd, word);
 	else
 		cli_hint(cli, "to start a program: brood start -- %s", word);
@@ -858,6 +863,9 @@ wake_unknown(const struct cli *cli, struct target *t)
 		failure_done(&f);
 		return CLI_USAGE;
 	} else {
+		if (f.exit_code == CLI_NO_MASTER && !t->instance_name && is_missing_file(t->words.items[0]))
+			failure_set(&f, CLI_NO_MASTER, "cannot start %s: no such file or running app",
+			    t->words.items[0]);
 		code = cli_fail_done(cli, &f);
 	}
 	if (code != CLI_OK && !t->is_renamed) {

@@ -313,9 +313,9 @@ explain_refusal(const struct inquiry *q, int error, struct err *e)
 	else if (error == -EADDRINUSE && !core_serves(q->l->core) &&
 	         holder_find(q->asked.port, false, &pid, name) == 0)
 		err_set(e, error,
-		    "port %u: %s: process %d (%s) is listening on it; stop it or choose another "
-		    "port",
-		    port, strerror(-error), (int)pid, name);
+		    "port %u: %s: process %d (%s) is listening on it; %s or choose another port",
+		    port, strerror(-error), (int)pid, name,
+		    strcmp(name, "broodd") == 0 ? "find its app with `brood ls`," : "stop it");
 	else
 		err_set(e, error, "port %u: %s", port, strerror(-error));
 }

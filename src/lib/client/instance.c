@@ -447,8 +447,8 @@ none_running(const struct instance_list *l, struct failure *f)
 		    "no master is running that you may list: for one in %s, add -i NAME",
 		    l->closed);
 	return failure_set(f, CLI_NO_MASTER,
-	    "no master is running: start one with `brood start -c FILE` or `brood start -- "
-	    "COMMAND`");
+	    "no master is running: start an app with `brood start -- COMMAND` or "
+	    "`brood start -c FILE`; after a reboot, `brood start --all` starts the enabled apps");
 }
 
 static void

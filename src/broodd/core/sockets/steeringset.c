@@ -178,7 +178,7 @@ settle_held_off(struct app *a)
 	if (a->held_off && !before && a->wanted == APP_RUN && a->kind != KIND_JOB &&
 	    may_have_clients(a) && a->core->shutdown == SHUTDOWN_NONE)
 		note_app(a, NOTE_HELD_OFF, true,
-		    "no worker is ready; holding off new clients so that they retry");
+		    "no worker is ready, so any new connection will have to wait");
 }
 
 static void
