@@ -98,9 +98,11 @@ on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 	struct ctl_plan plan;
 	json_t *request;
 
-	if (kind == FRAME_TOO_LONG || frame_json_depth(data, len, MSG_DEPTH_MAX) > MSG_DEPTH_MAX)
+	if (kind == FRAME_TOO_LONG)
 		return false;
-	request = json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL);
+	request = payload_parse_request(data, len);
+	if (request == NULL && frame_json_depth(data, len, MSG_DEPTH_MAX) <= MSG_DEPTH_MAX)
+		request = json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL);
 	if (request == NULL)
 		return false;
 	ctl_dispatch(&cluster.ctx, *role, request, &plan);

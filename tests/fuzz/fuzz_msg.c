@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
+#include "lib/proto/jsontext.h"
 #include "lib/proto/msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -41,19 +42,60 @@ check_numbers(const struct msg *m)
 		abort();
 }
 
+/* sent: the payload as Jansson reads it, or NULL if that is not known. */
 static void
-check_passed_on(const struct msg *m)
+check_passed_on(const struct msg *m, const json_t *sent)
 {
-	struct str line = {0};
+	struct str line = {0}, normalized = {0};
 	json_t *back;
 
-	msg_add_message(&line, "web.0", m->data);
-	if (str_failed(&line) || memchr(line.data, '\n', line.len) != line.data + line.len - 1)
+	msg_add_message(&line, "web.0", &m->data);
+	if (str_failed(&line) || strcspn(line.data, "\r\n") != line.len - 1 ||
+	    !utf8_is_valid(line.data, line.len) || !json_text_scan(line.data, line.len, NULL, NULL))
 		abort();
 	back = json_loadb(line.data, line.len, JSON_REJECT_DUPLICATES, NULL);
-	if (back == NULL || !json_equal(json_object_get(back, "data"), m->data))
+	if ((back == NULL) != m->data.is_unusual)
 		abort();
 	json_decref(back);
+	payload_add_normalized(&normalized, &m->data);
+	back = json_loadb(normalized.data, normalized.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+	if (!json_text_scan(normalized.data, normalized.len, NULL, NULL) ||
+	    (sent != NULL && !json_equal(back, sent)))
+		abort();
+	json_decref(back);
+	str_free(&normalized);
+	str_free(&line);
+}
+
+static void
+check_send(const struct msg *m, const char *frame, size_t len)
+{
+	json_t *root = m->quoted ? NULL : json_loadb(frame, len, JSON_ALLOW_NUL, NULL);
+
+	if (m->data.text == NULL || m->data_status == PAYLOAD_INVALID)
+		abort();
+	if (m->data_status == PAYLOAD_OK)
+		check_passed_on(m, json_object_get(root, "data"));
+	json_decref(root);
+}
+
+/* No valid JSON is a fault as a payload. */
+static void
+check_as_payload(const char *text, size_t len)
+{
+	struct str line = {0};
+	struct msg m;
+
+	if (len == 0 || !utf8_is_valid(text, len) || !json_text_scan(text, len, NULL, NULL))
+		return;
+	str_add(&line, "{\"brood\":\"send\",\"data\":");
+	str_add_n(&line, text, len);
+	str_add(&line, ",\"to\":\"web\"}");
+	msg_decode(line.data, line.len, &m);
+	if (m.kind != MSG_SEND || m.data.len != len || memcmp(m.data.text, text, len) != 0)
+		abort();
+	check_send(&m, line.data, line.len);
+	msg_done(&m);
 	str_free(&line);
 }
 
@@ -70,10 +112,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_text(m.text, sizeof(m.text));
 	check_text(m.metric_labels, sizeof(m.metric_labels));
 	check_numbers(&m);
-	if ((m.kind == MSG_SEND) != (m.data != NULL))
-		abort();
 	if (m.kind == MSG_SEND)
-		check_passed_on(&m);
+		check_send(&m, (const char *)data, size);
 	msg_done(&m);
+	check_as_payload((const char *)data, size);
 	return 0;
 }

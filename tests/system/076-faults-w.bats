@@ -76,12 +76,15 @@ fault() {
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-@test "W2 a control message without end is a fault, an application message is skipped" {
+@test "W2 a message that is too long is dropped with one warning, and the worker stays" {
 	speakers 2
 	printf -v long '%070000d' 0
 	say 1 "\"$long\""
 	retry_until 20 slot_is 1 .worker.messages_skipped 1
-	fault 'longer than message_max' "{\"brood\":\"status\",\"text\":\"$long\"}"
+	say 1 "{\"brood\":\"status\",\"text\":\"$long\"}"
+	retry_until 20 slot_is 1 .worker.messages_skipped 2
+	[ "$(event_count message_dropped)" = 1 ]
+	[[ $(ctl why web) == *message_max* ]]
 	run ! logged 00000000
 	stop_master
 }
@@ -115,6 +118,21 @@ END
 	say 0 '{"brood":"send","to":"web.1","data":"end"}'
 	retry_until 20 heard 1 '"data":"end"'
 	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 8000 ]
+	stop_master
+}
+
+# bats test_tags=plain
+@test "W3 an endless line takes bounded memory" {
+	speakers 2
+	before=$(rss_kb)
+	{
+		printf '{"brood":"send","to":"web.1","data":'
+		head -c 20000000 /dev/zero | tr '\0' '['
+	} > "$T/say.0"
+	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 4000 ]
+	say 0 $'\n{"brood":"send","to":"web.1","data":"end"}'
+	retry_until 20 heard 1 '"data":"end"'
+	app_is .deaths 0
 	stop_master
 }
 
@@ -161,6 +179,8 @@ END
 	done
 	dropped=$(slot 1 .worker.messages_dropped)
 	[ "$dropped" -ge 20 ]
+	[ "$(event_count message_dropped)" = 1 ]
+	[[ $(ctl why web) == *"too slowly"* ]]
 	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 4000 ]
 	# Who reads is not held up.
 	ctl send web.0 '"hello"'

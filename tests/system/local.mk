@@ -91,6 +91,7 @@ long_system_tests = \
 	tests/system/067-secrets.bats \
 	tests/system/247-adopted-wrappers.bats \
 	tests/system/185-hooks.bats \
+	tests/system/031-payloads.bats \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
 	tests/system/304-verdicts.bats \
@@ -208,6 +209,9 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/keeps_asking.py \
 	tests/system/programs/ledger.py \
 	tests/system/programs/look.cjs \
+	tests/system/programs/messages/check.py \
+	tests/system/programs/messages/worker.cjs \
+	tests/system/programs/messages/worker.py \
 	tests/system/programs/nodelike.py \
 	tests/system/programs/notify.py \
 	tests/system/programs/observer.c \
@@ -233,6 +237,10 @@ if HAVE_LLHTTP
 check_PROGRAMS += tests/system/hang_worker
 tests_system_hang_worker_SOURCES = tests/system/programs/hang/worker.c
 tests_system_hang_worker_LDADD = $(SERVICE_LIBS)
+
+check_PROGRAMS += tests/system/message_worker
+tests_system_message_worker_SOURCES = tests/system/programs/messages/worker.c
+tests_system_message_worker_LDADD = $(SERVICE_LIBS)
 
 check_PROGRAMS += tests/system/service_worker
 tests_system_service_worker_SOURCES = tests/system/programs/service.c

@@ -47,7 +47,16 @@ START_TEST(frames_are_told_apart)
 	    {"{\"brood\"", MSG_FAULT},
 	    {"{\"brood\":\"ready\"} x", MSG_FAULT},
 	    {"{\"brood\":\"ready\",\"brood\":\"stopping\"}", MSG_FAULT},
-	    {"{\"brood\":\"status\",\"text\":\"\\u0000\"}", MSG_FAULT},
+	    {"{\"brood\":\"status\",\"text\":\"\\u0000\"}", MSG_STATUS},
+	    {"{\"brood\":\"beat\",\"conns\":100000000000000000000}", MSG_BEAT},
+	    {"{\"brood\":\"beat\",\"conns\":1e999}", MSG_UNKNOWN},
+	    {"{\"brood\":\"beat\",\"conns\":1e999", MSG_FAULT},
+	    {"{\"brood\":\"send\",\"to\":\"a\",\"data\":[\"\\ud83d\",]}", MSG_FAULT},
+	    {"{\"brood\":\"send\",\"to\":\"a\",\"data\":\"\\ud83d\"} x", MSG_FAULT},
+	    {"{\"brood\":\"send\",\"to\":\"a\",\"data\":\"\xff\"}", MSG_FAULT},
+	    {"{\"brood\":\"send\",\"to\":\"a\",\"data\":1,\"data\":2}", MSG_FAULT},
+	    {"{\"brood\":\"send_text\",\"to\":\"a\",\"data\":\"1}\"}", MSG_FAULT},
+	    {"{\"brood\":\"send_text\",\"to\":\"a\",\"data\":1}", MSG_FAULT},
 	    {"{\"brood\":\"status\",\"text\":\"\xff\"}", MSG_FAULT},
 	    {"", MSG_APPLICATION},
 	    {"{}", MSG_APPLICATION},
@@ -194,13 +203,14 @@ START_TEST(w3_depth_is_checked_before_parsing)
 		str_add_char(&s, ']');
 	str_add_char(&s, '}');
 	decode(str_text(&s));
-	ck_assert_int_eq(m.kind, MSG_FAULT);
-	ck_assert_str_eq(m.text, "nested too deeply");
+	ck_assert_int_eq(m.kind, MSG_SEND);
+	ck_assert_int_eq(m.data_status, PAYLOAD_TOO_DEEP);
 	str_free(&s);
 	decode("{\"brood\":\"send\",\"to\":\"a\",\"data\":[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]}");
 	ck_assert_int_eq(m.kind, MSG_SEND);
+	ck_assert_int_eq(m.data_status, PAYLOAD_OK);
 	decode("{\"brood\":\"send\",\"to\":\"a\",\"data\":[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]}");
-	ck_assert_int_eq(m.kind, MSG_FAULT);
+	ck_assert_int_eq(m.data_status, PAYLOAD_TOO_DEEP);
 }
 END_TEST
 
@@ -213,8 +223,8 @@ START_TEST(w3_number_of_values_is_checked_before_parsing)
 		str_add(&s, ",{}");
 	str_add(&s, "]}");
 	decode(str_text(&s));
-	ck_assert_int_eq(m.kind, MSG_FAULT);
-	ck_assert_str_eq(m.text, "too many values");
+	ck_assert_int_eq(m.kind, MSG_SEND);
+	ck_assert_int_eq(m.data_status, PAYLOAD_TOO_MANY_VALUES);
 	str_free(&s);
 }
 END_TEST
@@ -235,6 +245,8 @@ START_TEST(w8_texts_are_short_and_escaped)
 	ck_assert_uint_eq(strlen(m.text), MSG_TEXT_MAX - 2);
 	ck_assert_uint_eq(utf8_sequence(m.text + strlen(m.text) - 2, 2), 2);
 	str_free(&s);
+	decode("{\"brood\":\"status\",\"text\":\"\\ud83d\\ud83d\\ude00\\ude00\\\\u0000\\u0000\"}");
+	ck_assert_str_eq(m.text, "\uFFFD\U0001F600\uFFFD\\u0000\uFFFD");
 	decode("{\"brood\":\"\\u0007bell\"}");
 	ck_assert_int_eq(m.kind, MSG_UNKNOWN);
 	ck_assert_str_eq(m.text, "\\x07bell");
@@ -243,15 +255,32 @@ START_TEST(w8_texts_are_short_and_escaped)
 }
 END_TEST
 
+static void
+assert_data(const char *expected)
+{
+	struct str s = {0};
+
+	ck_assert_int_eq(m.kind, MSG_SEND);
+	payload_add(&s, &m.data);
+	ck_assert_str_eq(str_text(&s), expected);
+	str_free(&s);
+}
+
 START_TEST(a_send_gives_its_data_on)
 {
 	decode("{\"brood\":\"send\",\"to\":\"web.*\",\"data\":{\"a\":[1,null]}}");
 	ck_assert_int_eq(m.kind, MSG_SEND);
 	ck_assert_str_eq(m.to, "web.*");
-	ck_assert_int_eq(json_object_size(m.data), 1);
+	assert_data("{\"a\":[1,null]}");
 	decode("{\"brood\":\"send\",\"to\":\"leader\",\"data\":null}");
 	ck_assert_int_eq(m.kind, MSG_SEND);
-	ck_assert(json_is_null(m.data));
+	assert_data("null");
+	decode("{\"x\":{\"data\":1}, \"d\\u0061ta\" : [ 0.1,\r\"\\\\\", \" ]\" ] ,\"to\":\"a\",\"brood\":\"send\"}");
+	assert_data("[0.1,\"\\\\\",\" ]\"]");
+	ck_assert(!m.data.is_unusual);
+	decode("{\"brood\":\"send_text\",\"to\":\"a\",\"data\":\"[\\n1e999]\"}");
+	assert_data("[1e999]");
+	ck_assert(m.data.is_unusual);
 	decode("{\"brood\":\"send\",\"to\":\"leader\"}");
 	ck_assert_str_eq(m.text, "send: data is missing");
 	decode("{\"brood\":\"send\",\"data\":1}");
@@ -312,13 +341,13 @@ END_TEST
 START_TEST(encoders_write_one_line_each)
 {
 	struct str s = {0};
-	json_t *data = json_pack("{s:s}", "text", "a\nb");
+	const char *data = "{\"text\":\n\"a\\nb\"}";
 	static const char *const names[] = {"8080", "8080", "\\"};
 	static const unsigned own[] = {0, 4};
 
 	msg_add_hello(&s, "web", 2, 7, false);
 	msg_add_drain(&s, 30000);
-	msg_add_message(&s, "web.0", data);
+	msg_add_message(&s, "web.0", &(struct payload){.text = data, .len = strlen(data)});
 	msg_add_leader(&s, true);
 	msg_add_ping(&s, 5);
 	msg_add_ring(&s, names, 2, NULL, 0, true);
@@ -340,7 +369,6 @@ START_TEST(encoders_write_one_line_each)
 	    "{\"brood\":\"connection\",\"listener\":\"a\\\"b\"}\n"
 	    "{\"brood\":\"ready\"}\n"
 	    "{\"brood\":\"stopping\"}\n");
-	json_decref(data);
 	str_free(&s);
 }
 END_TEST
@@ -401,7 +429,7 @@ START_TEST(a_line_that_fails_leaves_nothing_behind)
 	struct str s = {0};
 
 	str_add(&s, "before\n");
-	msg_add_message(&s, "bad \xff name", json_null());
+	msg_add_message(&s, "bad \xff name", &(struct payload){.text = "1", .len = 1});
 	ck_assert(str_failed(&s));
 	ck_assert_str_eq(str_text(&s), "before\n");
 	str_free(&s);

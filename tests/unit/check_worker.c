@@ -413,6 +413,21 @@ START_TEST(messages_come_and_go)
 }
 END_TEST
 
+START_TEST(json_that_jansson_rejects_comes_and_goes)
+{
+	open_under_master(NULL);
+	tell("{\"brood\":\"message\",\"from\":\"web.1\",\"data\":[\"\\ud83d\", 0.1,1e999]}\n");
+	run_until_read();
+	ck_assert_str_eq(t.message, "[\"\\ud83d\",0.1,1e999]");
+	forget_said();
+	ck_assert_int_eq(brood_worker_send(t.w, "web", "\"\\u0000\""), 0);
+	hear();
+	ck_assert_str_eq(
+	    t.said, "{\"brood\":\"send_text\",\"to\":\"web\",\"data\":\"\\\"\\\\u0000\\\"\"}\n");
+	free_all();
+}
+END_TEST
+
 static void
 count_message(struct brood_worker *w, const char *from, const char *json, size_t len, void *data)
 {
@@ -455,7 +470,6 @@ START_TEST(what_the_master_would_take_for_a_fault_is_refused)
 	ck_assert_int_eq(brood_worker_send(t.w, "web", "{"), -EINVAL);
 	ck_assert_int_eq(brood_worker_send(t.w, "web", "1 2"), -EINVAL);
 	ck_assert_int_eq(brood_worker_send(t.w, "web", ""), -EINVAL);
-	ck_assert_int_eq(brood_worker_send(t.w, "web", "{\"a\":1,\"a\":2}"), -EINVAL);
 	ck_assert_int_eq(brood_worker_send(t.w, "web", "\"\xff\""), -EINVAL);
 	ck_assert_int_eq(brood_worker_send(t.w, "web", deep), -EINVAL);
 	ck_assert_int_eq(brood_worker_send(t.w, "", "1"), -EINVAL);
@@ -1014,6 +1028,7 @@ main(void)
 	tcase_add_test(tc, there_is_one_worker_in_a_process);
 	tcase_add_test(tc, another_function_hears_of_the_drain_behind_the_handler);
 	tcase_add_test(tc, messages_come_and_go);
+	tcase_add_test(tc, json_that_jansson_rejects_comes_and_goes);
 	tcase_add_test(tc, messages_may_go_to_another_handler);
 	tcase_add_test(tc, what_the_master_would_take_for_a_fault_is_refused);
 	tcase_add_test(tc, a_message_may_be_as_long_as_the_master_says);

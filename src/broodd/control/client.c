@@ -108,11 +108,13 @@ on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 	}
 	if (len == 0 || (len == 1 && data[0] == '\r'))
 		return true;
-	if (frame_json_depth(data, len, MSG_DEPTH_MAX) > MSG_DEPTH_MAX) {
+	request = payload_parse_request(data, len);
+	if (!request && frame_json_depth(data, len, MSG_DEPTH_MAX) > MSG_DEPTH_MAX) {
 		client_end_with(c, RPC_INVALID_REQUEST, "the request is nested too deeply");
 		return false;
 	}
-	request = jsonparse(data, len, JSON_REJECT_DUPLICATES, NULL);
+	if (!request)
+		request = jsonparse(data, len, JSON_REJECT_DUPLICATES, NULL);
 	if (!request) {
 		client_end_with(c, RPC_PARSE_ERROR, "the line is not a JSON object");
 		return false;

@@ -14,6 +14,7 @@
 #include "lib/proto/frame.h"
 
 struct node;
+struct payload;
 struct proc;
 
 struct protocol {
@@ -34,7 +35,7 @@ struct protocol {
 	void (*drop_fd)(struct node *n);
 	/* Sends that descriptor with a message to the addressed workers. Returns their number, or -1 if
 	 * the frame has no descriptor. */
-	int (*send_fd)(struct node *n, int slot, const char *from, const json_t *data);
+	int (*send_fd)(struct node *n, int slot, const char *from, const struct payload *data);
 
 	/* For another master: what load() needs to go on with the same worker. Requests and descriptors that
 	 * are under way are lost; is_settled() returns true if there are none. */

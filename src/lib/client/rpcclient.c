@@ -271,33 +271,55 @@ take_error(struct failure *f, const json_t *error, const char *method)
 		str_add(&f->hint, hint);
 }
 
-/* Sends a request. Its id (> 0), or 0 with f. */
+/* Sends the request with the id c->last_id, and frees line. Returns that id, or 0 with f. */
 static json_int_t
-send_request(
-    struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
+send_line(
+    struct client *c, const char *method, struct str *line, uint64_t deadline_us, struct failure *f)
 {
-	struct str line = {0};
 	int r;
 
-	rpc_add_request(&line, ++c->last_id, method, params);
-	if (str_failed(&line)) {
-		str_free(&line);
+	if (str_failed(line)) {
+		str_free(line);
 		failure_set(f, CLI_SYSTEM, "out of memory");
 		return 0;
 	}
-	if (line.len > RPC_REQUEST_MAX && line.len > (size_t)number_of(c->hello, "request_max")) {
-		failure_set(f, CLI_USAGE, "the request is too large for the master (%zu bytes)", line.len);
-		str_free(&line);
+	if (line->len > RPC_REQUEST_MAX && line->len > (size_t)number_of(c->hello, "request_max")) {
+		failure_set(f, CLI_USAGE, "the request is too large for the master (%zu bytes)", line->len);
+		str_free(line);
 		return 0;
 	}
-	r = send_all(c, line.data, line.len, deadline_us);
-	str_free(&line);
+	r = send_all(c, line->data, line->len, deadline_us);
+	str_free(line);
 	/* A master that refuses us says why and closes: the answer may be there to be read though
 	 * the request could not be sent. */
 	if (r == 0 || r == -EPIPE || r == -ECONNRESET)
 		return c->last_id;
 	explain(f, r, method);
 	return 0;
+}
+
+/* Sends a request. Its id (> 0), or 0 with f. */
+static json_int_t
+send_request(
+    struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
+{
+	struct str line = {0};
+
+	rpc_add_request(&line, ++c->last_id, method, params);
+	return send_line(c, method, &line, deadline_us, f);
+}
+
+json_t *
+client_call_text(
+    struct client *c, const char *method, const char *params, uint64_t deadline_us, struct failure *f)
+{
+	struct str line = {0};
+	json_int_t id;
+
+	str_addf(&line, "{\"jsonrpc\":\"2.0\",\"id\":%lld,\"method\":\"%s\",\"params\":%s}\n",
+	    (long long)++c->last_id, method, params);
+	id = send_line(c, method, &line, deadline_us, f);
+	return id > 0 ? client_answer(c, id, method, deadline_us, f) : NULL;
 }
 
 json_int_t

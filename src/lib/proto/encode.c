@@ -127,7 +127,7 @@ msg_add_drain(struct str *out, uint64_t deadline_ms)
 }
 
 void
-msg_add_message(struct str *out, const char *from, const json_t *data)
+msg_add_message(struct str *out, const char *from, const struct payload *data)
 {
 	size_t begin = out->len;
 	json_t *name = json_string(from);
@@ -136,7 +136,7 @@ msg_add_message(struct str *out, const char *from, const json_t *data)
 	str_add(out, "{\"brood\":\"message\",\"from\":");
 	ok = add_json(out, name);
 	str_add(out, ",\"data\":");
-	ok = ok && add_json(out, data);
+	payload_add(out, data);
 	str_add_char(out, '}');
 	end_line(out, begin, ok);
 	json_decref(name);
@@ -152,6 +152,12 @@ void
 msg_add_ping(struct str *out, uint64_t id)
 {
 	str_addf(out, "{\"brood\":\"ping\",\"id\":%" PRIu64 "}\n", id);
+}
+
+void
+msg_add_unusual_ping(struct str *out, uint64_t id)
+{
+	str_addf(out, "{\"brood\":\"ping\",\"id\":%" PRIu64 ",\"data\":\"\\u0000\"}\n", id);
 }
 
 void

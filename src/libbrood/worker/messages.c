@@ -9,8 +9,9 @@
 #include <string.h>
 
 #include "lib/proto/frame.h"
-#include "lib/proto/jsonparse.h"
-#include "worker/orders.h"
+#include "lib/proto/payload.h"
+#include "lib/util/jsonwrite.h"
+#include "lib/util/str.h"
 #include "worker/sdnotify.h"
 #include "worker/self.h"
 
@@ -28,13 +29,8 @@ say(struct brood_worker *w, json_t *frame)
 	json_decref(frame);
 	if (text == NULL)
 		return -EINVAL;
-	if (frame_json_depth(text, len, CONTROL_DEPTH_MAX) > CONTROL_DEPTH_MAX ||
-	    frame_json_is_vast(text, len)) {
-		r = -EINVAL;
-	} else {
-		text[len] = '\n';
-		r = channel_say(&w->channel, text, len + 1, false);
-	}
+	text[len] = '\n';
+	r = channel_say(&w->channel, text, len + 1, false);
 	free(text); /* jansson's */
 	return r;
 }
@@ -42,7 +38,9 @@ say(struct brood_worker *w, json_t *frame)
 int
 brood_worker_send(struct brood_worker *w, const char *to, const char *json)
 {
-	json_t *data;
+	struct payload data = {.text = json};
+	struct str line = {0};
+	int r;
 
 	if (!w->channel.is_open)
 		return -ENOTCONN;
@@ -50,10 +48,26 @@ brood_worker_send(struct brood_worker *w, const char *to, const char *json)
 		to = w->app != NULL ? w->app : "";
 	if (*to == '\0' || strlen(to) > TO_MAX)
 		return -EINVAL;
-	data = jsonparse(json, strlen(json), JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
-	if (data == NULL)
+	data.len = strlen(json);
+	if (!utf8_is_valid(to, strlen(to)) || payload_check(&data) != PAYLOAD_OK)
 		return -EINVAL;
-	return say(w, json_pack("{s:s, s:s, s:o}", "brood", "send", "to", to, "data", data));
+	/* A master before 0.8.0 replaces a worker that sends an unusual payload, but ignores "send_text". */
+	str_addf(&line, "{\"brood\":\"%s\",\"to\":", data.is_unusual ? "send_text" : "send");
+	json_add_string(&line, to, strlen(to));
+	str_add(&line, ",\"data\":");
+	if (data.is_unusual)
+		json_add_string(&line, data.text, data.len);
+	else
+		payload_add_normalized(&line, &data);
+	str_add(&line, "}\n");
+	if (str_failed(&line))
+		r = -ENOMEM;
+	else if (frame_json_is_vast(line.data, line.len))
+		r = -EINVAL;
+	else
+		r = channel_say(&w->channel, line.data, line.len, false);
+	str_free(&line);
+	return r;
 }
 
 /* Not through the middle of a character. */

@@ -3,11 +3,13 @@
  */
 #include "worker/orders.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "lib/proto/frame.h"
 #include "lib/proto/jsonparse.h"
+#include "lib/proto/payload.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 
 /* Times and ids beyond are no times and ids. */
 #define NUMBER_MAX (INT64_C(1) << 53)
@@ -60,18 +62,21 @@ text_of(const json_t *v)
 
 /* As text again, since the program on the other side of brood.h shall choose how it reads JSON. */
 static bool
-read_message(struct control *c)
+read_message(struct control *c, const struct payload *data)
 {
-	const json_t *data = json_object_get(c->root, "data");
+	struct str text = {0};
 
+	if (data->text == NULL)
+		return false;
 	c->from = text_of(json_object_get(c->root, "from"));
-	c->data = data != NULL ? json_dumps(data, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
-	c->data_len = c->data != NULL ? strlen(c->data) : 0;
-	return c->data != NULL;
+	payload_add_normalized(&text, data);
+	c->data = text.data;
+	c->data_len = text.len;
+	return !str_failed(&text);
 }
 
 static void
-read_members(struct control *c)
+read_members(struct control *c, const struct payload *data)
 {
 	const json_t *root = c->root;
 
@@ -89,7 +94,7 @@ read_members(struct control *c)
 		c->id = number_of(json_object_get(root, "id"));
 		break;
 	case CONTROL_MESSAGE:
-		if (!read_message(c))
+		if (!read_message(c, data))
 			c->kind = CONTROL_NOTHING;
 		break;
 	case CONTROL_RING:
@@ -109,18 +114,27 @@ read_members(struct control *c)
 void
 control_read(const char *frame, size_t len, struct control *ret)
 {
+	struct payload data = {0};
+	struct str envelope = {0};
+
 	*ret = (struct control){.deadline_ms = -1, .id = -1, .from = "", .listener = ""};
 	if (frame_json_depth(frame, len, CONTROL_DEPTH_MAX) > CONTROL_DEPTH_MAX)
 		return;
 	ret->root = jsonparse(frame, len, JSON_REJECT_DUPLICATES, NULL);
+	if (payload_find(frame, len, "data", &data) && ret->root == NULL &&
+	    payload_check(&data) == PAYLOAD_OK) {
+		payload_add_envelope(&envelope, frame, len, &data);
+		ret->root = jsonparse(str_text(&envelope), envelope.len, JSON_REJECT_DUPLICATES, NULL);
+		str_free(&envelope);
+	}
 	ret->kind = kind_of(ret->root);
-	read_members(ret);
+	read_members(ret, &data);
 }
 
 void
 control_done(struct control *c)
 {
-	free(c->data); /* jansson's */
+	mem_free(c->data);
 	json_decref(c->root);
 	*c = (struct control){.kind = CONTROL_NOTHING};
 }
