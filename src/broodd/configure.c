@@ -544,7 +544,7 @@ select_apps(
 		const char *name = json_string_value(json_array_get(apps, i));
 
 		if (!changes_name(c, name))
-			return err_set(e, -EINVAL, "%s has no [app:%s]", c->conf->path, name);
+			return err_set(e, -EDOM, "%s has no [app:%s]", c->conf->path, name);
 	}
 	for (size_t i = 0; i < c->conf->apps_len; i++)
 		if (c->items[i].is_named && servicedir_check_deploy(l, c->conf->apps[i], e) < 0)

@@ -27,7 +27,7 @@ running() {
 # A failed reload also says what is left on disk.
 one_line_and_disk_hint() {
 	[ "${#lines[@]}" = 2 ]
-	[[ ${lines[1]} == *"a crash or a boot would start them" ]]
+	[[ ${lines[1]} == *"before a crash or a reboot starts it" ]]
 }
 
 # The answer is one line, with what may follow it as explanation.
@@ -218,7 +218,7 @@ END
 		[ "${#lines[@]}" = 2 ]
 	done
 	run_failing brood start sever.js
-	[[ $output == *"did you mean server.js?"* ]]
+	[[ $output == *"no such file"*"did you mean server.js?"* ]]
 	run -64 brood server.js
 	[[ $output == *'`brood run -- node server.js`'* ]]
 	run -64 brood nod server.js

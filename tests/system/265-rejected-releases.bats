@@ -58,14 +58,63 @@ reboot() {
 	brood deploy api
 	reboot
 	run -1 brood rollback
-	[[ $output == *"check out the old code"*"last good commit is abcdef1"* ]]
+	[[ $output == *"check out the old code"*"updated in place; commit abcdef1 served before abcdef2"* ]]
 	brood deploy
 	run -1 brood rollback web
 	runs web '2 valid'
 
 	write_code . 3 'exit 1'
 	run -1 brood deploy
-	[[ $output == *"a crash or a boot would start them; the last good commit is abcdef2"* ]]
+	[[ $output == *"a reboot starts it; the last deployed commit is abcdef2"* ]]
+	run -1 brood rollback web
+	[[ $output == *"the last deployed commit is abcdef2"* && $output != *addresses* ]]
+}
+
+@test "an app in a subdirectory has a commit, and an old commit whose migration fails gets a way out" {
+	write_code web 1
+	rm web/REVISION
+	mkdir .git
+	app web 'directory = web' 'release = test ! -e unknown-schema' > brood.conf
+	for commit in abcdef1 abcdef2; do
+		echo $commit > .git/HEAD
+		brood deploy
+	done
+	touch web/unknown-schema
+	run -1 brood deploy
+	[[ $output == *"still on disk"* && $output != *abcdef* ]]
+	echo abcdef1 > .git/HEAD
+	run -1 brood deploy
+	[[ $output == *"git checkout abcdef2 -- "* && $output != *"still on disk"* ]]
+	run -1 brood rollback web
+	[[ $output == *"commit abcdef1 served before abcdef2"* && $output != *addresses* ]]
+
+	rm web/unknown-schema
+	echo 'exit 1' > web/app
+	run -1 brood deploy
+	[[ $output == *"still on disk"* && $output != *migration* ]]
+}
+
+@test "the files are not blamed for a mistyped name, a bad variable or a canceled reload" {
+	write_code . 1 '[ -z "$BAD" ] || exit 1; [ ! -e hang ] || { rm hang; exec sleep 600; }'
+	brood start -a web -n 1 -l none --set ready=fd:3 --set min_uptime=1ms -- sh app
+	run -1 brood reload wbe
+	[[ $output != *"on disk"* ]]
+	touch hang
+	(retry_until 30 test ! -e hang && brood rollback web) 3>&- &
+	run -1 brood reload web
+	wait $!
+	[[ $output != *"on disk"* ]]
+	run -1 brood reload -e BAD=1 web
+	[[ $output != *"on disk"* ]]
+}
+
+@test "the files are not blamed when a single app returns to its previous directory" {
+	release 1
+	app web 'directory = current' 'mode = single' > brood.conf
+	brood deploy
+	release 2 'exit 1'
+	run -1 brood deploy
+	[[ $output == *"ln -sfn"* && $output != *"on disk"* ]]
 }
 
 @test "a repeated deploy from another login keeps the way back" {

@@ -6,14 +6,26 @@
 #define BROOD_CONTROL_DISKHINT_H
 
 #include <jansson.h>
+#include <stdint.h>
 
 struct loop;
 
 /* The kind of command that has failed. */
-enum diskhint { DISKHINT_NONE, DISKHINT_DEPLOY, DISKHINT_ROLLBACK };
+enum diskhint {
+	DISKHINT_NONE,
+	DISKHINT_DEPLOY,
+	DISKHINT_EDIT, /* a deploy with settings of its own, which may be what failed */
+	DISKHINT_ROLLBACK,
+};
 
-/* Adds "hint" to the data of an error, if there is anything to say. app: the one that failed, or "". Takes
- * over data, which may be NULL, and returns the new data. */
-json_t *diskhint_add(const struct loop *l, enum diskhint kind, const char *app, json_t *data);
+/* Both functions add "hint" and "advice" to the data of an error, if there is anything to say. app is the one
+ * that failed, or "". */
+
+/* For a command that was refused with a negative errno, as in configure.h. Returns new data, or NULL. */
+json_t *diskhint_for_refusal(const struct loop *l, enum diskhint kind, const char *app, int error);
+/* For an operation that began at since_ms on the wall clock. Takes over data, which may be NULL, and returns
+ * the new data. */
+json_t *diskhint_for_failure(
+    const struct loop *l, enum diskhint kind, const char *app, uint64_t since_ms, json_t *data);
 
 #endif

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broodd/launch/release.h"
+#include "lib/format/releasename.h"
 #include "lib/util/fd.h"
 #include "lib/util/words.h"
 
@@ -122,12 +124,34 @@ read_head(int dir, char ret[COMMITID_SIZE])
 	return is_found;
 }
 
-bool
-commitid_find(const char *directory, char ret[COMMITID_SIZE])
+/* Replaces *dir with its parent. Like git, stops at the top of a repository or file system, and returns false. */
+static bool
+move_to_parent(int *dir)
 {
-	int dir = open_directory(AT_FDCWD, directory);
-	bool is_found = dir >= 0 && (read_id(dir, "REVISION", ret) || read_head(dir, ret));
+	struct stat own, above;
+	int parent;
 
+	if (fstatat(*dir, ".git", &own, AT_SYMLINK_NOFOLLOW) == 0 || fstat(*dir, &own) == -1)
+		return false;
+	parent = open_directory(*dir, "..");
+	fd_close(dir);
+	*dir = parent;
+	return parent >= 0 && fstat(parent, &above) == 0 && above.st_dev == own.st_dev &&
+	       above.st_ino != own.st_ino;
+}
+
+bool
+commitid_find(const struct release *r, char ret[COMMITID_SIZE])
+{
+	bool is_in_place = r->links.len == 0 && release_name(r->root) == r->root;
+	int dir = open_directory(AT_FDCWD, r->root);
+	bool is_found;
+
+	if (dir < 0)
+		return false;
+	do
+		is_found = read_id(dir, "REVISION", ret) || read_head(dir, ret);
+	while (!is_found && is_in_place && move_to_parent(&dir));
 	fd_close(&dir);
 	return is_found;
 }

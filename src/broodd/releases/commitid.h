@@ -8,9 +8,11 @@
 
 #define COMMITID_SIZE 65 /* SHA-256 in hexadecimal, and a NUL */
 
-/* Reads the file REVISION in that directory, or else the HEAD of its .git. Only 7 to 64 hexadecimal
- * digits count. Parent directories are not searched, because a repository around the releases says
- * nothing about them. Returns false if there is no id; ret is then undefined. */
-bool commitid_find(const char *directory, char ret[COMMITID_SIZE]);
+struct release;
+
+/* Reads the file REVISION in the release's directory, or else the HEAD of its .git. Only 7 to 64 hexadecimal
+ * digits count. Parent directories are searched only for code that is updated in place, because a repository
+ * around release directories says nothing about them. Returns false if there is no id; ret is then undefined. */
+bool commitid_find(const struct release *r, char ret[COMMITID_SIZE]);
 
 #endif
