@@ -30,6 +30,7 @@ EXTRA_DIST += \
 	tests/lib/recipe_go.bash \
 	tests/lib/recipe_node.bash \
 	tests/lib/recipe_server.bash \
+	tests/lib/replay.py \
 	tests/lib/resave.py \
 	tests/lib/ring_master.py \
 	tests/lib/sendfds.h \

@@ -136,6 +136,7 @@ OBITUARY = {
     "text": TEXT, "code": maybe(COUNT), "signal": maybe(SIGNAL), "core_dumped": BOOL,
     "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
     "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT, "has_stack?": BOOL,
+    "failure?": TEXT,
 }
 EXIT = {**OBITUARY, "release?": TEXT, "last_output?": TEXT}
 REQUEST = {"request": TEXT, "at_ms_ago": COUNT, "slot": COUNT, "generation": COUNT}
@@ -173,7 +174,14 @@ PROCESS = {
     "syscall?": TEXT, "target?": TEXT, "wchan?": TEXT, "note?": TEXT,
 }
 
-PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT})
+PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT,
+             "keys?": List(TEXT), "stays_stopped?": BOOL, "exempt?": BOOL})
+EVENT = {
+    "seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"), "code?": re.compile("[a-z_]+$"),
+    "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT, "pid?": COUNT,
+    "generation?": COUNT, "release?": TEXT, "instance?": TEXT, "cause?": CAUSE,
+    "ready_by?": one_of("notify channel fd listening time accept http exec"),
+}
 
 SHAPES = {
     "status": STATUS,
@@ -195,7 +203,7 @@ SHAPES = {
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
-    "message": {"message": TEXT},
+    "message": {"message": TEXT, "running?": BOOL},
     "apply": {"message": TEXT, "plan": PLAN},
     "plan": {"plan": PLAN},
     "accepted": {"accepted": BOOL},
@@ -221,9 +229,7 @@ SHAPES = {
             "generation": COUNT, "stream": one_of("out err"), "line": TEXT, "partial": BOOL,
             "skipped?": COUNT,
             "instance?": TEXT},
-    "event": {"seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"),
-              "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT,
-              "pid?": COUNT, "generation?": COUNT, "release?": TEXT, "instance?": TEXT},
+    "event": EVENT,
     "history": {"instance": TEXT, "history": List({
         "id": COUNT, "time": TIME, "uid?": COUNT, "user?": TEXT, "signal?": TEXT, "app?": TEXT,
         "command": one_of("deploy apply reload restart start rollback"),

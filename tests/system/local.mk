@@ -23,6 +23,7 @@ short_system_tests = \
 	tests/system/053-start-order-and-release-command.bats \
 	tests/system/315-requests.bats \
 	tests/system/316-real-error.bats \
+	tests/system/317-event-codes.bats \
 	tests/system/048-watch.bats \
 	tests/system/122-probe-exec.bats
 short_plain_system_tests = \

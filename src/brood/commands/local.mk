@@ -11,6 +11,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/configverb.c \
 	src/brood/commands/describe.c \
 	src/brood/commands/doctor.c \
+	src/brood/commands/eventrules.c \
+	src/brood/commands/eventrules.h \
 	src/brood/commands/execverb.c \
 	src/brood/commands/explain.c \
 	src/brood/commands/explain.h \
@@ -31,6 +33,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/stopall.h \
 	src/brood/commands/summary.c \
 	src/brood/commands/summary.h \
+	src/brood/commands/tally.c \
+	src/brood/commands/tally.h \
 	src/brood/commands/topverb.c \
 	src/brood/commands/why.c \
 	src/brood/commands/whydetails.c \

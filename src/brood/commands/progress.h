@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+struct app_tally;
 struct cli;
 struct progress;
 struct str;
@@ -18,10 +19,8 @@ struct progress *progress_new(const struct cli *cli); /* NULL without memory: sh
 void progress_doubt_port(struct progress *p);
 /* Shows a plan. In one line, it waits for the first event that names the release. NULL p is fine. */
 void progress_show_plan(struct progress *p, const json_t *plan);
-/* Returns an object for each app that had events, by name, or NULL. It has a count for each event's name,
- * "took_us", "unchecked" if a worker got ready by anything but `ready = http:`, "own_release" if the
- * plan has named another one, and "unsignaled", the text of an event that assumed a worker to be ready. */
-const json_t *progress_seen(const struct progress *p);
+/* Returns the list of apps that had events. NULL p is fine. */
+const struct app_tally *progress_seen(const struct progress *p);
 void progress_free(struct progress *p);
 /* Shows the event or the line of a step's output in a notification's parameters, or in a line from
  * --ready-fd. Other messages are ignored. NULL p is fine. */

@@ -7,6 +7,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+struct app_tally;
 struct cli;
 struct client;
 struct str;
@@ -20,9 +21,9 @@ void summary_add_plan(
 /* Prints "web: 4/4 ready (312 ms)" for each app in the array, and the total time if there is a plan
  * or more than one app. seen comes from progress_seen(), and may be NULL. */
 void summary_print_apps(const struct cli *cli, struct client *client, const json_t *apps,
-    const json_t *seen, bool has_plan);
+    const struct app_tally *seen, bool has_plan);
 /* Prints the last line of a failed change: what failed, what is running now, and then advice.
- * client is NULL if the master has exited. */
+ * cause is the summary of the error. client is NULL if the master has exited. */
 void summary_print_failure(
     const struct cli *cli, struct client *client, const char *cause, const char *advice);
 

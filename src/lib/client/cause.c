@@ -5,30 +5,19 @@
 #include "lib/client/cause.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/client/member.h"
-
-/* Takes the slot that a message begins with, as in "web.2: exit 1". */
-static void
-read_slot(const char *message, char ret[CAUSE_SLOT_SIZE])
-{
-	size_t len = strcspn(message, ": ");
-	const char *dot = memrchr(message, '.', len);
-
-	if (dot && dot > message && dot + 1 < message + len && message[len] == ':' &&
-	    len < CAUSE_SLOT_SIZE && dot + 1 + strspn(dot + 1, "0123456789") == message + len)
-		(void)snprintf(ret, CAUSE_SLOT_SIZE, "%.*s", (int)len, message);
-}
+#include "lib/client/oldmaster.h"
 
 void
 cause_find_slot(const json_t *error, char ret[CAUSE_SLOT_SIZE])
 {
 	const json_t *data = json_object_get(error, "data");
+	const char *message = text_of(error, "message");
 
-	*ret = '\0';
 	if (!json_object_get(data, "app"))
-		read_slot(text_of(error, "message"), ret);
+		(void)snprintf(
+		    ret, CAUSE_SLOT_SIZE, "%.*s", (int)oldmaster_slot_name_len(message), message);
 	else if (json_object_get(data, "slot"))
 		(void)snprintf(ret, CAUSE_SLOT_SIZE, "%.48s.%d", text_of(data, "app"),
 		    (int)number_of(data, "slot"));
@@ -41,6 +30,5 @@ cause_is_memory(const json_t *obituary)
 {
 	const json_t *field = json_object_get(obituary, "at_memory_limit");
 
-	return field ? json_is_true(field)
-	             : strstr(text_of(obituary, "reason"), "max_memory") != NULL;
+	return field ? json_is_true(field) : oldmaster_is_at_memory_limit(obituary);
 }

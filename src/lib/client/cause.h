@@ -1,6 +1,5 @@
 /*
- * cause: reads why something failed from the fields of the master's answers. Earlier masters say it only in
- * words, and this is the one place that looks into those.
+ * cause: reads why something failed from the fields of the master's answers.
  */
 #ifndef BROOD_CLIENT_CAUSE_H
 #define BROOD_CLIENT_CAUSE_H

@@ -18,6 +18,8 @@ src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/lasterror.c \
 	src/lib/client/lasterror.h \
 	src/lib/client/member.h \
+	src/lib/client/oldmaster.c \
+	src/lib/client/oldmaster.h \
 	src/lib/client/overview.c \
 	src/lib/client/overview.h \
 	src/lib/client/ownports.c \

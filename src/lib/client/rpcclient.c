@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "lib/client/oldmaster.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/client/interrupt.h"
@@ -49,6 +50,7 @@ failure_done(struct failure *f)
 	str_free(&f->last_words);
 	str_free(&f->last_output);
 	str_free(&f->hint);
+	str_free(&f->summary);
 	json_decref(f->apps);
 	*f = (struct failure){0};
 }
@@ -253,7 +255,7 @@ take_error(struct failure *f, const json_t *error, const char *method)
 {
 	int code = (int)json_integer_value(json_object_get(error, "code"));
 	const char *message = json_string_value(json_object_get(error, "message"));
-	const char *hint = json_string_value(json_object_get(json_object_get(error, "data"), "hint"));
+	json_t *data = json_object();
 
 	if (code == RPC_METHOD_NOT_FOUND)
 		failure_set(f, exit_code_of(code),
@@ -264,11 +266,15 @@ take_error(struct failure *f, const json_t *error, const char *method)
 		failure_set(
 		    f, exit_code_of(code), "%s", message ? message : "the master gave no reason");
 	f->rpc_code = code;
-	f->apps = json_incref(json_object_get(json_object_get(error, "data"), "apps"));
+	(void)json_object_update(data, json_object_get(error, "data"));
+	oldmaster_complete_error(data, str_text(&f->text));
+	f->apps = json_incref(json_object_get(data, "apps"));
+	f->has_remedy = json_is_true(json_object_get(data, "has_remedy"));
 	cause_find_slot(error, f->slot);
-	failure_add_words(f, json_object_get(error, "data"));
-	if (hint)
-		str_add(&f->hint, hint);
+	failure_add_words(f, data);
+	str_add(&f->hint, text_of(data, "hint"));
+	str_add(&f->summary, text_of(data, "summary"));
+	json_decref(data);
 }
 
 /* Sends the request with the id c->last_id, and frees line. Returns that id, or 0 with f. */

@@ -324,7 +324,7 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
 		    "cannot roll back: the last deploy removed an app; deploy the earlier "
-		    "release instead, or run `brood rollback APP`");
+		    "release instead, or " PHRASE_RUN "brood rollback APP`");
 	else if (change == 0)
 		text_set(text, ROLLBACK_NO_RELEASE);
 	else

@@ -1,0 +1,104 @@
+# What a command prints follows from the members of the master's replies, never from its sentences.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq python3
+	cat > server.py << 'END'
+import http.server, sys
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(int(self.path[1:]))
+        self.end_headers()
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+END
+	JOB=('listen = none' 'workers = 1' 'ready = delay:100ms')
+	IDLE=("${JOB[@]}" 'command = sleep 1000')
+	WEB=('[app:web]' "command = python3 server.py $PORT" 'workers = 1' 'probe_timeout = 1m')
+}
+
+conf() {
+	write_conf < <(printf '%s\n' "$@")
+}
+
+# replayed ARG...: like ctl, but exits with 99 if scrambled sentences change the output.
+replayed() {
+	python3 "$TESTS_DIR/lib/replay.py" "$RUN_DIR/$NAME.sock" "$top_builddir/brood" -i "$NAME" "$@"
+}
+
+@test "scrambled: a plan, a dependency, an assumption and a job" {
+	local kept=('[app:db]' "${IDLE[@]}" 'redeploy = no' '[app:job]' "${IDLE[@]}" 'schedule = 0 0 29 2 *')
+
+	conf "${kept[@]}"
+	start_master
+	conf "${kept[@]}" '[app:off]' "${IDLE[@]}" 'autostart = no' '[app:a]' "${IDLE[@]}" \
+		'[app:b]' 'command = sleep 1000' 'listen = none' 'workers = 2' 'after = a'
+	run -0 replayed deploy
+	[[ $output == *"keeping db (unchanged); leaving off stopped"* && $output != *assuming* ]]
+	run -0 replayed run-now job
+	[ "${lines[-1]}" = "job: started" ]
+	run -1 replayed run-now off
+	ctl stop a b
+	run -0 replayed start b
+	[[ $output != *"is up"* ]]
+}
+
+@test "scrambled: a failed deploy names its cause once, and not the apps that it took back" {
+	local first=('[app:a]' "${IDLE[@]}" 'handover = after' '[app:b]' 'after = a')
+
+	conf "${first[@]}" "${IDLE[@]}"
+	start_master
+	first+=('listen = none' 'workers = 1' 'ready = notify')
+	conf "${first[@]}" 'command = sh -c "echo boom >&2; exit 3"'
+	run -1 replayed deploy
+	[[ ${lines[-1]} == *"deploy failed (b.0: exit 3"* && $output != *"deploy of b"* && $output != *"a runs"* ]]
+	conf "${first[@]}" 'command = sleep 1000' 'ready_timeout = 1s'
+	run -1 replayed deploy
+	[[ ${lines[-1]} == *"deploy failed (b.0: not ready within 1s)"* ]]
+	conf "${first[@]}" 'command = false' 'restart_limit = 2'
+	run -1 replayed restart b
+	[[ ${lines[-1]} == *"restart failed (b"*": exit 1)"* && ${lines[-1]} != *"failed starts"* ]]
+}
+
+@test "scrambled: a worker that ignores its stop signal" {
+	conf '[app:a]' "${JOB[@]}" 'stop_timeout = 1s' 'stop_signal = WINCH' 'command = sleep 1000'
+	start_master
+	run -0 replayed stop a
+	[[ $output == *"set stop_group = yes"* ]]
+}
+
+@test "scrambled: a health check is said to have passed only if one was sent, and passed" {
+	local key
+
+	conf "${WEB[@]}"
+	start_master
+	for key in 'ready = auto' 'ready = listening' 'probe = exec:true' $'ready = listening\nprobe = http:/200'; do
+		conf "${WEB[@]}" "$key"
+		run -0 replayed reload web
+		[[ ${lines[-1]} == "web: 1/1 ready ("* ]]
+	done
+	for key in 'ready = http:/200' 'probe = http:/200'; do
+		conf "${WEB[@]}" "$key"
+		run -0 replayed reload web
+		[[ ${lines[-1]} == "web: 1/1 ready, health check passed ("* ]]
+	done
+	# The probe gates neither of these.
+	run -0 replayed scale web 2
+	[[ $output != *"check passed"* ]]
+	run -0 replayed restart web
+	[[ $output != *"check passed"* ]]
+	conf "${WEB[@]}" 'probe = http:/302'
+	run -0 replayed reload web
+	[[ $output == *redirect* && ${lines[-1]} == "web: "?/?" ready ("* ]]
+}
+
+@test "events keep their codes across an upgrade" {
+	conf '[app:a]' 'command = sleep 1000' 'listen = none' 'workers = 1'
+	start_master
+	ctl stop a
+	ctl upgrade
+	ctl events --json | json_holds -s 'any(.event == "ready_assumed" and .code == "ready_unsignaled")
+		and any(.code == "worker_ready" and .ready_by == "time")
+		and any(.code == "worker_exit" and .cause == "operator")'
+}
