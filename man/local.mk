@@ -9,6 +9,7 @@ manuals = \
 	man/brood-from-pm2.7 \
 	man/brood-from-supervisord.7 \
 	man/brood-glossary.7 \
+	man/brood-health.7 \
 	man/brood-howto.7 \
 	man/brood-import.7 \
 	man/brood-internals.7 \
