@@ -25,6 +25,7 @@ teardown() {
 
 @test "README.md" {
 	follow_page README.md
+	run -3 brood status
 }
 
 @test "README.md: the libbrood server" {
@@ -137,6 +138,8 @@ enter_sandbox() {
 		run -0 brood help "$topic"
 		[[ $output == BROOD-HOWTO* && $output == *TROUBLESHOOTING* ]]
 	done
+	run -0 brood help health
+	[[ $output == BROOD-HEALTH* ]]
 	run -0 brood help conf
 	[[ $output == BROOD.CONF* ]]
 	run -64 brood help ../man/brood
