@@ -1,6 +1,6 @@
 /*
  * kept: connections of brood_fetch() that wait for the next request to the same server, a list for each
- * loop. They don't keep the loop running, and are closed after KEPT_MS.
+ * loop. They don't keep the loop running, and are closed after one to two times KEPT_MS.
  */
 #ifndef BROOD_HTTP_KEPT_H
 #define BROOD_HTTP_KEPT_H
