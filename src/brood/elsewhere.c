@@ -11,6 +11,8 @@ const char *
 elsewhere_answer(const char *word)
 {
 	static const char apply[] = "`brood apply` brings the running apps in line with the file";
+	static const char update[] =
+	    "`brood apply supervisord.conf` brings the running programs in line with that file";
 	static const char delete[] = "`brood delete APP` stops and removes an app";
 	static const char modules[] =
 	    "brood has no modules. In place of pm2-logrotate, it rotates its own log files; for "
@@ -41,10 +43,10 @@ elsewhere_answer(const char *word)
 	    {"id", "`brood ls` lists the apps; they have names, not numeric IDs"},
 	    /* supervisorctl */
 	    {"avail", "`brood ls` lists all apps"},
-	    {"reread", "`brood apply --dry-run` shows what would change"},
-	    {"update", apply},
-	    {"add", apply},
-	    {"remove", apply},
+	    {"reread", "`brood apply --dry-run supervisord.conf` shows what would change"},
+	    {"update", update},
+	    {"add", update},
+	    {"remove", update},
 	    {"clear", "`brood flush APP` clears an app's logs"},
 	    {"fg", "`brood logs -f APP` follows the output"},
 	    {"maintail", "`brood events -f` follows what the master does"},

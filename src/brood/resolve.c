@@ -489,9 +489,11 @@ match_argument(const struct cli *cli, const char *arg)
 
 	if (matches)
 		return matches;
-	/* supervisorctl's name for all processes of a program. */
+	/* supervisorctl's names for all processes of a program. */
 	if (word_ends(arg, ":*") && is_pattern(arg) && strlen(arg) > 2)
 		return json_pack("[{s:o}]", "name", json_stringn_nocheck(arg, strlen(arg) - 2));
+	if (word_ends(arg, ":") && strlen(arg) > 1 && !strpbrk(arg, "/ ") && access(arg, F_OK) < 0)
+		return json_pack("[{s:o}]", "name", json_stringn_nocheck(arg, strlen(arg) - 1));
 	return is_pattern(arg) ? match_pattern(cli, arg)
 	                       : json_pack("[{s:o}]", "name", json_string_nocheck(arg));
 }

@@ -114,11 +114,12 @@ enum verb_find {
 	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
 };
 
-/* How a command treats a PM2 ecosystem file that is given instead of an app name. */
+/* How a command treats a PM2 or supervisord file that is given instead of an app name. */
 enum verb_file {
 	FILE_REFUSED,
-	FILE_RUNS, /* in one foreground master; also a supervisord.conf */
+	FILE_RUNS, /* in one foreground master */
 	FILE_DEPLOYS, /* starts or replaces each app */
+	FILE_APPLIES, /* changes only what differs; not for a PM2 file */
 	FILE_NAMES_ALL, /* the file stands for the names of its apps */
 	FILE_NAMES_PRESENT, /* likewise, without the apps that are neither running nor saved */
 };

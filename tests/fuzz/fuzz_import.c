@@ -163,7 +163,7 @@ translate(struct import *im, char format, const char *text, size_t len, struct e
 }
 
 static void
-check_input(const uint8_t *data, size_t size, bool is_direct)
+check_input(const uint8_t *data, size_t size, bool is_direct, bool is_update)
 {
 	struct import im = {.world = &world, .directory = "/d", .environment = "q"};
 	struct err e = {0};
@@ -171,6 +171,7 @@ check_input(const uint8_t *data, size_t size, bool is_direct)
 	int r;
 
 	im.is_direct = is_direct;
+	im.is_update = is_update;
 	/* Files are read into strings with an end. */
 	text = malloc(size);
 	REQUIRE(text);
@@ -181,7 +182,7 @@ check_input(const uint8_t *data, size_t size, bool is_direct)
 	r = translate(&im, (char)data[0], text, size - 1, &e);
 	REQUIRE(r == 0 || r == -EINVAL);
 	REQUIRE(r == 0 || *e.text);
-	if (r == 0)
+	if (r == 0 && !(is_update && im.draft.apps_len == 0))
 		check_draft(&im.draft, is_direct);
 	draft_done(&im.draft);
 	free(text);
@@ -192,8 +193,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	if (size == 0)
 		return 0;
-	check_input(data, size, false);
+	check_input(data, size, false, false);
 	if (!strchr("pcu", data[0]))
-		check_input(data, size, true);
+		check_input(data, size, true, false);
+	if (!strchr("pcuj", data[0]))
+		check_input(data, size, true, true);
 	return 0;
 }

@@ -212,11 +212,11 @@ programs=mail,index
 END
 	printf '[program:%s]\ncommand=sleep 1000\nstartsecs=0\n' mail index web > etc/programs.ini
 	chmod +x etc/supervisord.conf
-	run -78 brood restart etc/supervisord.conf
-	[[ $output == *"brood run etc/supervisord.conf"*"brood import"* ]]
 	spawn brood run -c etc/supervisord.conf
 	retry_until 30 brood status
 	has_worker jobs:mail
+	run -1 brood restart etc/supervisord.conf
+	[[ $output == *'was started by `brood run`'* ]]
 	brood stop 'jobs:*'
 	run ! has_worker mail
 	run ! has_worker index

@@ -9,8 +9,11 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
+#include "brood/commands.h"
 #include "brood/commands/apply.h"
 #include "brood/direct/fileapps.h"
+#include "brood/direct/rival.h"
+#include "brood/direct/update.h"
 #include "brood/fanout.h"
 #include "brood/resolve.h"
 #include "brood/start/program.h"
@@ -19,6 +22,7 @@
 #include "brood/start/session.h"
 #include "brood/start/start.h"
 #include "brood/start/startmaster.h"
+#include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/conf/conftext.h"
 #include "lib/util/err.h"
@@ -41,8 +45,9 @@ const char *
 direct_find_file(const struct cli *cli)
 {
 	const char *word = find_operand(cli);
+	enum file_is kind = word ? program_foreign_kind(word) : FILE_IS_UNKNOWN;
 
-	if (!word || program_foreign_kind(word) == FILE_IS_UNKNOWN)
+	if (kind == FILE_IS_UNKNOWN || (kind == FILE_IS_PM2 && cli->verb->file == FILE_APPLIES))
 		return NULL;
 	return cli->config || target_kind_of(cli, word) == RESOLVED_NOTHING ? word : NULL;
 }
@@ -50,6 +55,9 @@ direct_find_file(const struct cli *cli)
 int
 direct_check_no_file(const struct cli *cli, struct failure *f)
 {
+	if (cli->only.len > 0 && cli->verb->file == FILE_APPLIES)
+		return failure_set(f, CLI_USAGE,
+		    "--only needs a supervisord.conf; for one app, use `brood reload APP`");
 	if (cli->only.len > 0 || (cli->environment && cli->verb->file != FILE_REFUSED))
 		return failure_set(f, CLI_USAGE,
 		    "%s needs an ecosystem file, as in `brood %s ecosystem.config.js`",
@@ -67,21 +75,14 @@ direct_explain_no_file(const struct cli *cli)
 		has_name |= !strchr(cli->variables.items[i], '=');
 	if (word && filekind_guess(word, "", 0) == FILE_IS_PM2 && access(word, R_OK) < 0)
 		cli_hint(cli, "cannot read %s: %s", word, strerror(errno));
+	else if (!word && cli->verb->file == FILE_APPLIES && access(PROJECT_FILE, F_OK) < 0 &&
+	         access("supervisord.conf", F_OK) == 0)
+		cli_hint(cli,
+		    "supervisord.conf is read only if you name it: brood apply supervisord.conf");
 	else if (has_name)
 		cli_hint(cli,
 		    "PM2's --env NAME needs the file: brood %s ecosystem.config.js --env NAME",
 		    cli->verb->name);
-}
-
-static int
-refuse_supervisord(const struct cli *cli, const char *file)
-{
-	struct str advice = {0};
-
-	(void)filekind_advise(FILE_IS_SUPERVISORD, file, &advice);
-	cli_fail(cli, CLI_CONFIG, "%s %s", file, str_text(&advice));
-	str_free(&advice);
-	return CLI_CONFIG;
 }
 
 static int
@@ -91,17 +92,23 @@ check_command_line(const struct cli *cli, const char *file)
 	     runs = cli->verb->file == FILE_RUNS;
 	size_t operands = cli->config ? 0 : 1;
 
-	if (!is_pm2 && !runs)
-		return refuse_supervisord(cli, file);
+	if (!is_pm2 && cli->update_env && cli->only.len > 0)
+		return cli_fail(cli, CLI_USAGE,
+		    "the programs of %s share one environment, so --update-env cannot be used with --only",
+		    file);
 	if (!is_pm2 && cli->environment)
 		return cli_fail(cli, CLI_USAGE, "--env expects NAME=VALUE with a supervisord.conf");
+	if (!is_pm2 && cli->args_len > operands)
+		return cli_fail(cli, CLI_USAGE,
+		    "unexpected argument \"%s\": select programs with --only NAME",
+		    cli->args[operands]);
 	/* `pm2 deploy FILE production` means another machine, and must not start anything on this one. */
 	if (cli->args_len > operands)
 		return cli_fail(cli, CLI_USAGE,
 		    "unexpected argument \"%s\": %s runs on this machine, with --only APP to "
 		    "select apps and --env NAME to select variables",
 		    cli->args[operands], file);
-	if (cli->dry_run)
+	if (is_pm2 && cli->dry_run)
 		return cli_fail(cli, CLI_USAGE,
 		    "--dry-run needs a brood.conf; `brood import pm2 %s` shows what would run",
 		    file);
@@ -128,43 +135,6 @@ split_env_options(struct cli *cli, struct words *variables)
 }
 
 /* --- a master for each app ------------------------------------------------------------------ */
-
-/* Appends why the name belongs to something else. Returns false if it does not. */
-static bool
-add_conflict(const struct fileapp *app, struct str *out)
-{
-	if (json_object_get(app->known, "file"))
-		str_addf(out, "%s belongs to %s; use that file, or rename the app", app->name,
-		    text_of(app->known, "file"));
-	else if (app->known && strcmp(text_of(app->known, "spelling"), app->spelling) != 0)
-		str_addf(out, "%s is brood's name for the app \"%s\"; rename one of them",
-		    app->name, text_of(app->known, "spelling"));
-	else
-		return false;
-	return true;
-}
-
-/* Returns why the app must be left alone (mem_free()), or NULL. */
-static char *
-find_obstacle(const struct fileapps *fa, const struct fileapp *app)
-{
-	struct str why = {0};
-	const char *other;
-	json_t *entry;
-
-	if (!add_conflict(app, &why) && app->is_broken)
-		str_addf(&why, "%s was skipped because of the error above", app->name);
-	json_object_foreach(fa->roster, other, entry)
-	{
-		const char *instance = text_of(entry, "instance");
-
-		if (why.len == 0 && (entry == app->known) != (strcmp(instance, app->name) == 0))
-			str_addf(&why,
-			    "%s was skipped: the instance %s runs %s; see `brood status -i %s`",
-			    app->name, instance, other, instance);
-	}
-	return why.data;
-}
 
 /* A master of 0.4.0 or earlier would reject the keys that it does not know. */
 static int
@@ -221,8 +191,9 @@ deploy_apps(const struct cli *cli, struct fileapps *fa)
 		struct str text = {0};
 
 		code = fileapps_add_instance(fa, app, &text);
-		jobs.items[jobs.len] = (struct saved){
-		    .name = app->name, .fault = find_obstacle(fa, app), .next_text = text.data};
+		jobs.items[jobs.len] = (struct saved){.name = app->name,
+		    .fault = fileapps_find_obstacle(fa, app),
+		    .next_text = text.data};
 	}
 	if (code == CLI_OK)
 		code = fanout_run(cli, &jobs, deploy_app, false);
@@ -264,7 +235,7 @@ list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
 		const struct fileapp *app = &fa->items[i];
 		const char *instance = app->known ? text_of(app->known, "instance") : app->name;
 
-		if (add_conflict(app, &why))
+		if (fileapps_add_conflict(fa, app, &why))
 			code = cli_fail(cli, CLI_FAILED, "%s", str_text(&why));
 		else if (!app->known && cli->verb->file == FILE_NAMES_PRESENT)
 			cli_hint(cli, "(%s is not running)", app->name);
@@ -272,6 +243,10 @@ list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
 		             json_pack("{s:s, s:s}", "name", app->name, "instance", instance)) < 0)
 			code = cli_fail(cli, CLI_SYSTEM, "out of memory");
 	}
+	if (fa->len == 0 && cli->verb->file == FILE_NAMES_ALL)
+		code = cli_fail(cli, CLI_FAILED, "%s has no programs", fa->file.file);
+	else if (fa->len == 0)
+		cli_hint(cli, "(no program was started from %s)", fa->file.file);
 	/* To a handler, no name would mean every app. */
 	if (code == CLI_OK && json_array_size(names) > 0)
 		*ret_names = json_incref(names);
@@ -280,12 +255,82 @@ list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
 	return code;
 }
 
+static json_int_t
+get_priority(const struct fileapp *app)
+{
+	return number_of(json_object_get(app->known, "memo"), "priority");
+}
+
+static int
+compare_stop_order(const void *a, const void *b)
+{
+	const struct fileapp *x = a, *y = b;
+
+	if (get_priority(x) != get_priority(y))
+		return get_priority(x) > get_priority(y) ? -1 : 1;
+	return strcmp(x->name, y->name);
+}
+
+/* Runs `stop` or `delete` in the order of supervisord's shutdown: the highest priority number first. */
+static int
+stop_by_priority(const struct cli *cli, struct fileapps *fa)
+{
+	json_t *names = NULL, *tier = json_array();
+	int code, r;
+
+	qsort(fa->items, fa->len, sizeof(*fa->items), compare_stop_order);
+	code = list_names(cli, fa, &names);
+	for (size_t i = 0; i < json_array_size(names) && !interrupt_pending(); i++) {
+		(void)json_array_append(tier, json_array_get(names, i));
+		if (i + 1 < fa->len &&
+		    get_priority(&fa->items[i + 1]) == get_priority(&fa->items[i]))
+			continue;
+		if (cli->verb->run_several)
+			(void)cli->verb->run_several(cli, tier, &r);
+		for (size_t k = 0; k < json_array_size(tier); k++) {
+			r = target_run(cli, tier, k, 1);
+			code = code ? code : r;
+		}
+		(void)json_array_clear(tier);
+	}
+	json_decref(tier);
+	json_decref(names);
+	return code;
+}
+
+/* `brood run` only warns, because earlier versions ran the file regardless. */
+static int
+check_rival(const struct cli *cli, const struct fileapps *fa)
+{
+	pid_t pid = fa->file.format == FORMAT_SUPERVISORD ? rival_find(fa->file.path) : 0;
+
+	if (pid == 0)
+		return CLI_OK;
+	if (cli->dry_run || cli->verb->file == FILE_RUNS) {
+		cli_hint(cli,
+		    "warning: supervisord (pid %d) is still running %s; stop it, or every program will run twice",
+		    (int)pid, fa->file.file);
+		return CLI_OK;
+	}
+	cli_fail(cli, CLI_FAILED,
+	    "nothing was changed: supervisord (pid %d) is still running %s, so every program would run twice",
+	    (int)pid, fa->file.file);
+	cli_hint(
+	    cli, "stop it with `systemctl disable --now supervisor` or `supervisorctl shutdown`");
+	return CLI_FAILED;
+}
+
 int
 direct_start(struct fileapps *fa)
 {
 	const struct cli *cli = fa->file.cli;
+	int code = check_rival(cli, fa);
 
-	return cli->verb->file == FILE_RUNS ? run_in_foreground(cli, fa) : deploy_apps(cli, fa);
+	if (code != CLI_OK)
+		return code;
+	if (cli->verb->file == FILE_RUNS)
+		return run_in_foreground(cli, fa);
+	return fa->origin.file ? update_run(fa) : deploy_apps(cli, fa);
 }
 
 int
@@ -302,8 +347,12 @@ direct_run(const struct cli *parsed, const char *file, json_t **ret_names)
 	                        : check_command_line(&cli, file);
 	if (code == CLI_OK)
 		code = fileapps_load(&cli, file, &fa);
-	if (code == CLI_OK && (cli.verb->file == FILE_RUNS || cli.verb->file == FILE_DEPLOYS))
+	if (code == CLI_OK && cli.verb->file != FILE_NAMES_ALL &&
+	    cli.verb->file != FILE_NAMES_PRESENT)
 		code = direct_start(&fa);
+	else if (code == CLI_OK && fa.origin.file &&
+	         (cli.verb->run == cmd_stop || cli.verb->run == cmd_delete))
+		code = stop_by_priority(&cli, &fa);
 	else if (code == CLI_OK)
 		code = list_names(&cli, &fa, ret_names);
 	fileapps_done(&fa);

@@ -5,6 +5,7 @@
 #ifndef BROOD_DIRECT_FILEAPPS_H
 #define BROOD_DIRECT_FILEAPPS_H
 
+#include "brood/direct/origin.h"
 #include "brood/import/importfile.h"
 #include "brood/start/naming.h"
 
@@ -20,12 +21,15 @@ struct fileapp {
 	const char *spelling; /* its name in the file; unique */
 	const json_t *known; /* the roster's entry for that name, or NULL */
 	bool is_broken; /* a note says why it cannot start */
+	bool is_unlisted; /* it came from this file, but is not in the draft and has no index */
 };
 
 struct fileapps {
 	struct importfile file;
 	struct draft draft;
 	json_t *roster; /* NULL for `brood run`, which depends on no earlier command */
+	struct origin
+	    origin; /* of a supervisord file, except for `brood run`; otherwise all zeros */
 	struct words only;
 	struct fileapp *items;
 	size_t len;
@@ -34,9 +38,16 @@ struct fileapps {
 };
 
 /* Evaluates the file. Returns the exit code, after explaining an error, as do the functions below. Call
- * fileapps_done() in either case. */
+ * fileapps_done() in either case. For FILE_NAMES_PRESENT, a supervisord file is not read, so that its apps
+ * can be stopped while it is broken. */
 int fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret);
 void fileapps_done(struct fileapps *fa);
+/* Appends why the app's name belongs to something else. Returns false if it does not. */
+bool fileapps_add_conflict(const struct fileapps *fa, const struct fileapp *app, struct str *out);
+/* Returns why the app must not be started or replaced (mem_free()), or NULL. */
+char *fileapps_find_obstacle(const struct fileapps *fa, const struct fileapp *app);
+/* Returns true if a supervisord program, or any other in its group, differs from what was last deployed. */
+bool fileapps_has_changed(const struct fileapps *fa, const struct fileapp *app);
 /* Prints the errors and warnings, and the notes that the user has not seen for this version of the file. */
 void fileapps_print_notes(const struct fileapps *fa);
 /* Appends the text of a background instance for one app, including the caller's variables. With a remembered

@@ -4,5 +4,11 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/direct/direct.h \
 	src/brood/direct/fileapps.c \
 	src/brood/direct/fileapps.h \
+	src/brood/direct/origin.c \
+	src/brood/direct/origin.h \
+	src/brood/direct/rival.c \
+	src/brood/direct/rival.h \
 	src/brood/direct/roster.c \
-	src/brood/direct/roster.h
+	src/brood/direct/roster.h \
+	src/brood/direct/update.c \
+	src/brood/direct/update.h

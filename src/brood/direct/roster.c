@@ -119,9 +119,14 @@ add_running(const struct instance *in, json_t *roster)
 	struct str text = {0};
 
 	served_get_text(in, &text);
-	for (size_t i = 0; i < json_array_size(apps); i++)
-		add_entry(roster, text_of(json_array_get(apps, i), "name"), in->name,
-		    str_text(&text), is_adhoc ? NULL : text_of(in->status, "config"));
+	for (size_t i = 0; i < json_array_size(apps); i++) {
+		const json_t *app = json_array_get(apps, i);
+
+		add_entry(roster, text_of(app, "name"), in->name, str_text(&text),
+		    is_adhoc ? NULL : text_of(in->status, "config"));
+		(void)json_object_set(json_object_get(roster, text_of(app, "name")), "state",
+		    json_object_get(app, "state"));
+	}
 	str_free(&text);
 }
 
@@ -142,16 +147,37 @@ roster_load(const struct cli *cli)
 	return roster;
 }
 
+/* table: the member of the memo that has the name before the colon. */
 static bool
-is_spelled(const json_t *entry, const char *app, const char *word)
+is_spelled(const json_t *entry, const char *app, const char *table, const char *word)
 {
-	const char *group = text_of(json_object_get(json_object_get(entry, "memo"), "groups"), app);
+	const json_t *memo = json_object_get(entry, "memo");
+	const char *prefix = text_of(json_object_get(memo, table), app);
+	const char *program = text_of(json_object_get(memo, "programs"), app);
 	const char *spelling = text_of(entry, "spelling");
-	size_t len = strlen(group);
+	size_t len = strlen(prefix);
 
-	if (len > 0 && word_begins(word, group) && word[len] == ':')
-		return word_is(word + len + 1, (const char *const[]){"*", "", spelling, NULL});
+	if (len > 0 && word_begins(word, prefix) && word[len] == ':')
+		return word_is(
+		    word + len + 1, (const char *const[]){"*", "", spelling, program, NULL});
 	return strcmp(word, spelling) == 0;
+}
+
+static json_t *
+list_spelled(json_t *roster, const char *table, const char *word)
+{
+	json_t *matches = NULL, *entry;
+	const char *app;
+
+	json_object_foreach(roster, app, entry)
+	{
+		if (!is_spelled(entry, app, table, word))
+			continue;
+		if (!matches)
+			matches = json_array();
+		(void)json_array_append_new(matches, json_pack("{s:s}", "name", app));
+	}
+	return matches;
 }
 
 json_t *
@@ -160,17 +186,11 @@ roster_match_spelling(const struct cli *cli, const char *word)
 	/* The roster waits for every master, including one that hangs. */
 	bool is_literal = name_is_valid(word) || *word == '/' || word_begins(word, "./") ||
 	                  word_begins(word, "../");
-	json_t *roster = is_literal ? NULL : roster_load(cli), *matches = NULL, *entry;
-	const char *app;
+	json_t *roster = is_literal ? NULL : roster_load(cli);
+	json_t *matches = list_spelled(roster, "groups", word);
 
-	json_object_foreach(roster, app, entry)
-	{
-		if (!is_spelled(entry, app, word))
-			continue;
-		if (!matches)
-			matches = json_array();
-		(void)json_array_append_new(matches, json_pack("{s:s}", "name", app));
-	}
+	if (!matches)
+		matches = list_spelled(roster, "programs", word);
 	json_decref(roster);
 	return matches;
 }

@@ -7,6 +7,17 @@
  *	env		the last --env NAME
  *	digest		a hash of the file whose notes the user has seen
  *
+ * Those of a supervisord file also have:
+ *
+ *	source		the absolute path of that file
+ *	programs	app -> its [program:NAME], which may have become several apps
+ *
+ * and in the background:
+ *
+ *	hash		of the settings of its whole group
+ *	priority	its place in the stop order
+ *	directory, environment	see origin.h
+ *
  * The apps that `brood pm2` sees also have:
  *
  *	home		roster_hash_home() of their PM2_HOME
@@ -24,10 +35,11 @@
 struct cli;
 struct instance;
 
-/* Returns a new object that maps app names to {"instance", "text", "memo", "spelling", "file"}. An app has
- * "file" if a configuration file defines it. A stopped project appears only under its instance's name. */
+/* Returns a new object that maps app names to {"instance", "text", "memo", "spelling", "file", "state"}. An app
+ * has "file" if a configuration file defines it, and "state" if its master answers.
+ * A stopped project appears only under its instance's name. */
 json_t *roster_load(const struct cli *cli);
-/* Returns the apps that a name such as "My App", "GROUP:*" or "GROUP:PROGRAM" stands for, as
+/* Returns the apps that a name such as "My App", "GROUP:*", "PROGRAM:" or "GROUP:PROGRAM" stands for, as
  * target_list_names() does, or NULL if there are none. A valid app name always stands for itself, and so
  * does a path that begins with "/", "./" or "../". */
 json_t *roster_match_spelling(const struct cli *cli, const char *word);

@@ -38,7 +38,7 @@ struct line {
 
 struct draft_app {
 	char name[NAME_BYTES_MAX + 1];
-	char *spelling, *script;
+	char *spelling, *script, *program;
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
@@ -73,6 +73,7 @@ free_app(struct draft_app *app)
 		return;
 	mem_free(app->spelling);
 	mem_free(app->script);
+	mem_free(app->program);
 	str_free(&app->remarks);
 	words_free(&app->command);
 	free_lines(app->lines, app->lines_len);
@@ -553,6 +554,18 @@ const char *
 draft_get_script(const struct draft_app *app)
 {
 	return app->script;
+}
+
+void
+draft_set_program(struct draft *d, struct draft_app *app, const char *name)
+{
+	app->program = copy(d, name);
+}
+
+const char *
+draft_get_program(const struct draft_app *app)
+{
+	return app->program;
 }
 
 static bool

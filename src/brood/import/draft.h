@@ -68,6 +68,9 @@ const char *draft_app_spelling(const struct draft_app *app);
 /* The absolute path of a PM2 app's script; NULL for a shell line. Set it once; the app takes ownership. */
 void draft_set_script(struct draft_app *app, char *path);
 const char *draft_get_script(const struct draft_app *app);
+/* The supervisord program that the app stands for, alone or with others; otherwise NULL. Set it once. */
+void draft_set_program(struct draft *d, struct draft_app *app, const char *name);
+const char *draft_get_program(const struct draft_app *app);
 
 /* from: where the value comes from, in the foreign file's words; NULL for no comment. The value is
  * in the language of brood.conf. A key that is there already is replaced. */

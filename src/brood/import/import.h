@@ -38,6 +38,7 @@ struct world {
 	const char *(*variable)(void *arg, const char *name);
 	/* The sorted names that a pattern matches, appended. */
 	void (*glob)(void *arg, const char *pattern, struct words *ret);
+	bool (*has_user)(void *arg, const char *name); /* or uid */
 	const char *host;
 	char *const *inheritable; /* the caller's NAME=VALUE entries that an app may get */
 	/* The user who imports lacks the right to intercept system calls of a program without no_new_privs. */
@@ -63,6 +64,9 @@ struct import {
 	 * contain secrets, and needs no notes about the conversion itself. */
 	bool is_direct;
 	bool is_foreground; /* it runs under `brood run`, whose output may be a container's only log */
+	/* supervisord: each program gets a background master, which lacks the caller's environment. The result
+	 * replaces what runs, so it may be empty, and what supervisord would reject is a NOTE_ERROR. */
+	bool is_update;
 	bool is_runtime; /* it runs in the foreground under `brood pm2` or pm2-runtime */
 	bool is_command_line; /* pm2: the file was made from the words of `pm2 start SCRIPT` */
 	bool wants_cluster; /* a --set option needs Node.js to be a cluster worker */

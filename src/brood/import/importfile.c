@@ -25,6 +25,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "brood/cli.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/landlock.h"
 #include "brood/import/import_node.h"
 #include "lib/cmdline/filesystem.h"
@@ -127,6 +128,50 @@ world_glob(void *arg, const char *pattern, struct words *ret)
 		for (size_t i = 0; i < g.gl_pathc; i++)
 			words_add(ret, g.gl_pathv[i]);
 	globfree(&g);
+}
+
+static int
+is_glob_failure(const char *path, int error)
+{
+	(void)path;
+	return error != ENOENT && error != ENOTDIR;
+}
+
+/* An unreadable directory must not look empty, or an update would remove its programs. The pattern then
+ * stands for itself, so that reading it fails. */
+static void
+world_glob_strictly(void *arg, const char *pattern, struct words *ret)
+{
+	glob_t g = {0};
+	int r = glob(pattern, 0, is_glob_failure, &g);
+
+	(void)arg;
+	for (size_t i = 0; r == 0 && i < g.gl_pathc; i++)
+		words_add(ret, g.gl_pathv[i]);
+	if (r == GLOB_NOMATCH ? access(pattern, F_OK) < 0 && errno == EACCES : r != 0)
+		words_add(ret, pattern);
+	globfree(&g);
+}
+
+static const char *
+world_given_variable(void *arg, const char *name)
+{
+	for (char *const *entry = arg; entry && *entry; entry++)
+		if (word_begins(*entry, name) && (*entry)[strlen(name)] == '=')
+			return *entry + strlen(name) + 1;
+	return NULL;
+}
+
+static bool
+world_has_user(void *arg, const char *name)
+{
+	struct cred_user user;
+	int r = cred_lookup(name, NULL, &user);
+
+	(void)arg;
+	if (r == 0)
+		cred_user_free(&user);
+	return r != -ENOENT;
 }
 
 /* Root in a container often lacks CAP_SYS_ADMIN. */
@@ -341,6 +386,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .real = world_real,
 	    .variable = world_variable,
 	    .glob = world_glob,
+	    .has_user = world_has_user,
 	    .host = host,
 	    .can_intercept_as_root = world_can_intercept_as_root,
 	    .has_landlock = landlock_abi() >= LANDLOCK_ABI_SCOPES,
@@ -359,6 +405,13 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	bool is_units = j->format == FORMAT_SYSTEMD;
 	int code;
 
+	if (j->base) {
+		im.is_update = true;
+		im.directory = j->base;
+		world.arg = (void *)(uintptr_t)j->variables;
+		world.variable = world_given_variable;
+		world.glob = world_glob_strictly;
+	}
 	(void)gethostname(host, sizeof(host) - 1);
 	draft_init(
 	    &im.draft, importfile_formats[j->format], is_units ? str_text(&j->names) : j->file);
@@ -369,6 +422,31 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	words_free(&inheritable);
 	*ret = im.draft;
 	return code;
+}
+
+/* Collects the matches in arg, and leaves the importer nothing to read. */
+static void
+collect_includes(void *arg, const char *pattern, struct words *ret)
+{
+	(void)ret;
+	world_glob(NULL, pattern, arg);
+}
+
+void
+importfile_list_includes(const char *path, struct words *out)
+{
+	const struct world world = {.arg = out, .read = world_read, .glob = collect_includes};
+	char *directory = import_path(path, "..");
+	struct import im = {.world = &world, .directory = directory};
+	struct str text = {0};
+	struct err ignored = {0};
+
+	draft_init(&im.draft, importfile_formats[FORMAT_SUPERVISORD], path);
+	if (directory && read_file(path, &text) == 0)
+		(void)import_supervisord(&im, str_text(&text), text.len, &ignored);
+	draft_done(&im.draft);
+	str_free(&text);
+	mem_free(directory);
 }
 
 /* --- notes --------------------------------------------------------------------------------- */

@@ -28,6 +28,10 @@ struct importfile {
 	bool is_piped; /* the file was given as "-" */
 	bool is_direct; /* as in struct import */
 	bool is_command_line; /* as in struct import */
+	/* supervisord: if base is not NULL, this is an update (struct import), and these two take the place of
+	 * the caller's directory and environment. */
+	const char *base;
+	char *const *variables;
 	size_t first; /* systemd: the first file in cli->args */
 
 	struct str names; /* systemd: all files, for the head of the result */
@@ -47,6 +51,8 @@ void importfile_done(struct importfile *j);
 /* Translates what was read, with PM2's --env or NULL. May be called repeatedly. Returns as
  * importfile_read(). Call draft_done() in either case, before importfile_done(). */
 int importfile_translate(const struct importfile *j, const char *environment, struct draft *ret);
+/* Adds the files that a supervisord configuration includes. path is absolute. Ignores errors. */
+void importfile_list_includes(const char *path, struct words *out);
 /* Prints notes to standard error. A note that several apps share is printed once. */
 void importfile_print_notes(const struct importfile *j, const struct draft_note *notes, size_t len);
 

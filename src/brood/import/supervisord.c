@@ -71,6 +71,10 @@ take_master(struct sup *s)
 		    "is not written: in the foreground, brood logs to its own output");
 	else if (is_foreground)
 		sup_remark_unused(s, s->at.app, "logfile", "brood logs to its own output");
+	else if (s->im->is_update && to == LOG_FILE)
+		NOTE(s, "logfile", NULL, "is not written; see `brood events`");
+	else if (s->im->is_update)
+		sup_remark_unused(s, s->at.app, "logfile", "each master has its own log");
 	else if (to == LOG_FILE)
 		sup_log_to(s, "logfile", text.data, NULL);
 	else if (to == LOG_NONE)
@@ -85,7 +89,7 @@ take_master(struct sup *s)
 			if (strcasecmp(text.data, levels[i][0]) == 0)
 				KEY(s, sup_from(s, "loglevel", NULL, NULL), "log_level", "%s",
 				    levels[i][1]);
-	if (sup_get_literal(s, "identifier", &text) && name_is_valid(text.data) &&
+	if (!s->im->is_update && sup_get_literal(s, "identifier", &text) && name_is_valid(text.data) &&
 	    strcmp(text.data, "supervisor") != 0)
 		KEY(s, sup_from(s, "identifier", NULL, NULL), "name", "%s", text.data);
 	s->at.app = NULL;
@@ -130,6 +134,31 @@ begins(const char *text, const char *with)
 	return strncmp(text, with, strlen(with)) == 0;
 }
 
+static bool
+has_program(const struct sup *s, const char *name)
+{
+	for (size_t i = 0; i < s->ini.sections_len; i++) {
+		const char *colon = strchr(s->ini.sections[i]->name, ':');
+
+		if (sup_is_program(s->ini.sections[i]) && strcmp(colon + 1, name) == 0)
+			return true;
+	}
+	return false;
+}
+
+static void
+check_group(struct sup *s)
+{
+	struct str programs = {0};
+	char *rest, *name;
+
+	(void)sup_get_literal(s, "programs", &programs);
+	for (rest = programs.data; (name = strsep(&rest, ", \t\n"));)
+		if (*name && !has_program(s, name))
+			(void)sup_reject(s, "programs", "there is no [program:%.60s]", name);
+	str_free(&programs);
+}
+
 static void
 take_other(struct sup *s, const struct ini_section *section)
 {
@@ -148,6 +177,8 @@ take_other(struct sup *s, const struct ini_section *section)
 	else if (begins(name, "eventlistener:"))
 		NOTE(s, NULL, "add a [hook:NAME] section to run a program on events",
 		    "skipped: brood has no event listeners");
+	else if (begins(name, "group:") && s->im->is_update)
+		check_group(s);
 	else if (begins(name, "group:") && s->im->is_direct)
 		return; /* commands accept GROUP:* */
 	else if (begins(name, "group:"))
@@ -186,8 +217,9 @@ read_included(struct sup *s, const char *path, struct err *e)
 	} else if (r != -ENOMEM) {
 		struct about at = {.file = path};
 
-		draft_note(&s->im->draft, &at, "check the file and import again",
-		    "cannot read this included file: %s", strerror(-r));
+		if (!sup_reject(s, "files", "cannot read %s: %s", path, strerror(-r)))
+			draft_note(&s->im->draft, &at, "check the file and import again",
+			    "cannot read this included file: %s", strerror(-r));
 		r = 0;
 	}
 	str_free(&text);
@@ -276,7 +308,7 @@ import_supervisord(struct import *im, const char *text, size_t len, struct err *
 		take_all(&s);
 	if (r == 0 && im->draft.failed)
 		r = -ENOMEM;
-	if (r == 0 && im->draft.apps_len == 0)
+	if (r == 0 && im->draft.apps_len == 0 && !im->is_update)
 		r = refuse_empty(im, &s, e);
 	for (size_t i = 0; i < s.logs_len; i++)
 		mem_free(s.logs[i].path);

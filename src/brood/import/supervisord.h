@@ -60,6 +60,9 @@ struct sup {
 /* supervisord_value.c: of the section at hand */
 struct ini_option *sup_option(const struct sup *s, const char *key);
 struct about sup_about(const struct sup *s, const char *key);
+/* For a value that supervisord would reject. In an update, notes the error and returns true. */
+bool sup_reject(struct sup *s, const char *key, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
 bool sup_has(const struct sup *s, const char *key);
 /* The expanded value in out, with holes for the environment; false where the key is not there. */
 bool sup_get(struct sup *s, const char *key, struct str *out);

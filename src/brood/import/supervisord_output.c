@@ -63,7 +63,7 @@ bytes_of(struct sup *s, const char *key, uint64_t fallback)
 			i++;
 		if (i < sizeof(units) / sizeof(units[0]))
 			bytes = n < LOG_MOST >> 10 * i ? (uint64_t)n << 10 * i : LOG_MOST;
-		else
+		else if (!sup_reject(s, key, "is not a size, such as 50MB"))
 			NOTE(s, key, "use a size such as 50MB", "was skipped: it is not a size");
 	}
 	str_free(&text);
@@ -129,6 +129,8 @@ add_file(struct sup *s, const struct sup_log *log, const char *ours, struct sup_
 		    "was skipped: another program rotates this file differently");
 		return;
 	}
+	if (s->im->is_update)
+		at.weight = NOTE_ERROR; /* supervisord also rejects a missing directory */
 	import_log(s->im, &at, sup_from(s, log->key, NULL, NULL), ours, log->path);
 	if (!rotates_alike(log, &chosen))
 		NOTE(s, log->key, "check log_rotate and log_keep",

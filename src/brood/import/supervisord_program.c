@@ -58,8 +58,9 @@ add_command(struct sup *s)
 		NOTE(s, "command", "put the full command in the line below",
 		    "was truncated at a quoted \";\" or \"#\", as in supervisord");
 	if (words_split_shlex(str_text(&text), &w) < 0) {
-		NOTE(s, "command", "fix it",
-		    "has an unterminated quote; using /bin/false as a placeholder");
+		if (!sup_reject(s, "command", "has an unterminated quote"))
+			NOTE(s, "command", "fix it",
+			    "has an unterminated quote; using /bin/false as a placeholder");
 		KEY(s, sup_from(s, "command", NULL, NULL), "command", "/bin/false");
 	} else {
 		char *directory = NULL;
@@ -101,6 +102,8 @@ add_directory(struct sup *s)
 			    "directory", path);
 		s->im->draft.failed |= !path;
 		mem_free(path);
+	} else if (s->im->is_update) {
+		draft_text(&s->im->draft, &at, NULL, "directory", s->im->directory);
 	}
 	s->section = own;
 	str_free(&text);
@@ -182,7 +185,7 @@ add_restart(struct sup *s)
 	const char *source;
 
 	(void)sup_get_literal(s, "autorestart", &how);
-	if (!read_codes(s, &codes))
+	if (!read_codes(s, &codes) && !sup_reject(s, "exitcodes", "expected codes from 0 to 255"))
 		NOTE(s, "exitcodes", "use codes from 0 to 255", "contains an invalid exit code");
 	source = sup_from(s, "autorestart", "exitcodes", NULL);
 	if (!*source)
@@ -214,7 +217,7 @@ add_stop(struct sup *s)
 		if (sig > 0)
 			KEY(s, sup_from(s, "stopsignal", NULL, NULL), "stop_signal", "%s",
 			    signal_to_string(sig, buf));
-		else
+		else if (!sup_reject(s, "stopsignal", "is not a valid signal"))
 			NOTE(s, "stopsignal", "set stop_signal manually",
 			    "is not a valid signal; using TERM");
 	}
@@ -283,6 +286,9 @@ add_user(struct sup *s)
 	                             strcmp(user.data, "root") != 0 && strcmp(user.data, "0") != 0))
 		sup_copy_text(s, "user", "user");
 	s->section = own;
+	if (s->im->is_update && s->im->world->has_user && sup_get_literal(s, "user", &user) &&
+	    !s->im->world->has_user(s->im->world->arg, user.data))
+		(void)sup_reject(s, "user", "there is no user \"%.60s\"", user.data);
 	str_free(&user);
 }
 
@@ -298,11 +304,11 @@ add_umask(struct sup *s)
 		s->section = ini_find(&s->ini, "supervisord");
 	if (s->section && sup_get_literal(s, "umask", &text)) {
 		mask = strtol(text.data, &end, 8);
-		if (*end || end == text.data || mask < 0 || mask > 0777)
-			NOTE(s, "umask", "set umask manually", "is not an octal number");
-		else
+		if (!*end && end != text.data && mask >= 0 && mask <= 0777)
 			KEY(s, sup_from(s, "umask", NULL, NULL), "umask", "%04lo",
 			    (unsigned long)mask);
+		else if (s->section != own || !sup_reject(s, "umask", "is not an octal number"))
+			NOTE(s, "umask", "set umask manually", "is not an octal number");
 	}
 	s->section = own;
 	str_free(&text);
@@ -445,6 +451,7 @@ static void
 fill_app(struct sup *s, bool split)
 {
 	sup_read_environment(s, &s->x.names, &s->x.values);
+	draft_set_program(&s->im->draft, s->at.app, s->x.program);
 	add_command(s);
 	add_directory(s);
 	add_workers(s, split);
@@ -471,6 +478,8 @@ add_app(struct sup *s, const char *name, bool split)
 	s->at.app = draft_add_app(&s->im->draft, &s->at);
 	if (s->at.app)
 		fill_app(s, split);
+	else
+		(void)sup_reject(s, "command", "there are more than %d programs", DRAFT_APPS_MAX);
 	s->at.app = NULL;
 }
 
@@ -516,7 +525,8 @@ take_program(struct sup *s, const struct ranked *program)
 	s->at = (struct about){.file = section->file, .line = section->line, .name = name};
 	s->x = (struct expansions){.section = section, .program = name, .group = program->group};
 	if (!sup_has(s, "command")) {
-		NOTE(s, "command", "add one", "skipped: it has no command");
+		if (!sup_reject(s, "command", "is missing"))
+			NOTE(s, "command", "add one", "skipped: it has no command");
 		return;
 	}
 	s->x.numprocs = sup_get_number(s, "numprocs", 1, WORKERS_MAX);
@@ -555,7 +565,8 @@ get_priority(struct sup *s, const struct ini_section *section)
 	if (sup_get_literal(s, "priority", &text))
 		priority = strtol(str_text(&text), &end, 10);
 	if (end && (end == text.data || *end)) {
-		NOTE(s, "priority", "use a whole number", "was skipped: it is not a number");
+		if (!sup_reject(s, "priority", "is not a number"))
+			NOTE(s, "priority", "use a whole number", "was skipped: it is not a number");
 		priority = PRIORITY;
 	}
 	str_free(&text);

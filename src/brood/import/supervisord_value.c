@@ -3,6 +3,7 @@
  * and the list of variables, which is read by shlex there.
  */
 #include <errno.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,24 @@ sup_about(const struct sup *s, const char *key)
 	if (o)
 		at.line = o->line;
 	return at;
+}
+
+bool
+sup_reject(struct sup *s, const char *key, const char *fmt, ...)
+{
+	struct about at = sup_about(s, key);
+	struct str text = {0};
+	va_list ap;
+
+	if (!s->im->is_update || s->quiet)
+		return s->im->is_update;
+	va_start(ap, fmt);
+	str_vaddf(&text, fmt, ap);
+	va_end(ap);
+	at.weight = NOTE_ERROR;
+	draft_note(&s->im->draft, &at, NULL, "%s", str_text(&text));
+	str_free(&text);
+	return true;
 }
 
 /* "%(name)02d": what is behind the parenthesis. */
@@ -109,6 +128,10 @@ add_env(struct sup *s, struct str *out, const char *key, const char *name)
 	now = import_variable(s->im, name);
 	if (value)
 		str_add(out, value);
+	else if (s->im->is_update && now && draft_is_value(now, strlen(now)))
+		str_add(out, now);
+	else if (s->im->is_update)
+		(void)sup_reject(s, key, "the variable %.60s is not %s", name, now ? "valid text" : "set");
 	else if (s->x.literal || (*name >= '0' && *name <= '9')) {
 		/* Also where it is no name for ${ }. */
 		str_add(out, now && draft_is_text(now, strlen(now)) ? now : "");
@@ -179,7 +202,7 @@ expand(struct sup *s, const char *key, const char *text, struct str *out)
 		str_free(&name);
 		text += len;
 	}
-	if (bad)
+	if (bad && !sup_reject(s, key, "cannot expand a %%; for a percent sign, write %%%%"))
 		NOTE(s, key, "fix it",
 		    "contains a %% that supervisord could not expand; keeping it as is");
 	s->im->draft.failed |= str_failed(out);
@@ -225,8 +248,9 @@ sup_get_number(struct sup *s, const char *key, long fallback, long most)
 		errno = 0;
 		n = strtol(str_text(&text), &end, 10);
 		if (end == text.data || *end || errno || n < 0 || n > most) {
-			NOTE(s, key, "set the matching brood.conf(5) key manually",
-			    "is not a number from 0 to %ld; ignored", most);
+			if ((end != text.data && !*end) || !sup_reject(s, key, "is not a number"))
+				NOTE(s, key, "set the matching brood.conf(5) key manually",
+				    "is not a number from 0 to %ld; ignored", most);
 			n = fallback;
 		}
 	}
@@ -247,7 +271,8 @@ sup_get_bool(struct sup *s, const char *key, bool fallback)
 	}
 	if (strcmp(key, "autorestart") == 0 && strcasecmp(str_text(&text), "unexpected") == 0)
 		is_valid = true;
-	if (!is_valid && !draft_has_note(&s->im->draft, s->at.app, key))
+	if (!is_valid && !sup_reject(s, key, "is neither true nor false") &&
+	    !draft_has_note(&s->im->draft, s->at.app, key))
 		NOTE(s, key, "use true or false", "was skipped: it is not a boolean");
 	str_free(&text);
 	return value;
@@ -481,7 +506,8 @@ sup_read_environment(struct sup *s, struct words *names, struct words *values)
 
 	(void)sup_get(s, "environment", &text);
 	expand_unquoted(s, &text, begins_assignment);
-	if (!parse_environment(str_text(&text), names, values))
+	if (!parse_environment(str_text(&text), names, values) &&
+	    !sup_reject(s, "environment", "expected KEY=\"value\",KEY2=\"value\""))
 		NOTE(s, "environment", "use KEY=\"value\",KEY2=\"value\", and import again",
 		    "ends with invalid syntax, which supervisord would reject");
 	s->im->draft.failed |= names->failed || values->failed;

@@ -15,6 +15,7 @@
 
 struct cli;
 struct conf;
+struct update_step;
 
 struct saved {
 	char *name; /* of the instance */
@@ -33,6 +34,7 @@ struct saved {
 	char *path; /* of NAME.conf */
 	const struct saved *port_owner; /* see offerwait_find_owners(); or NULL */
 	char *next_text; /* for a fanout job that deploys it; saved_done() does not free it */
+	const struct update_step *step; /* for a fanout job of direct/update.c */
 };
 
 struct saved_list {

@@ -318,7 +318,7 @@ stays_stopped(const struct target *t)
 
 	if (t->name && t->kind == RESOLVED_NEW)
 		conf = conffile_load(t->file, NULL);
-	else if (t->name && t->saved.is_file)
+	else if (t->name && t->saved.name)
 		conf = saved_load_conf(&t->saved);
 	app = conf ? conf_find_app(conf, t->name) : NULL;
 	stays = app && !app->autostart;

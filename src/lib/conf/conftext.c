@@ -72,7 +72,11 @@ conf_text_add_given_section(struct str *out, const char *app)
 void
 conf_text_add_memo(struct str *out, const char *memo)
 {
-	str_addf(out, MEMO_MARK "%s\n", memo);
+	const int piece = LINE_MAX_BYTES / 2;
+
+	/* conf_text_get_memo() joins the pieces. */
+	for (size_t at = 0, len = strlen(memo); at < len; at += (size_t)piece)
+		str_addf(out, MEMO_MARK "%.*s\n", piece, memo + at);
 }
 
 void

@@ -1,0 +1,31 @@
+/*
+ * origin: which apps came from a supervisord file, and the directory and environment that they share.
+ * supervisord keeps both from its own start. So does brood, or else a command from cron or sudo would see
+ * other values of %(ENV_X)s, and replace programs that nobody has changed.
+ */
+#ifndef BROOD_DIRECT_ORIGIN_H
+#define BROOD_DIRECT_ORIGIN_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "lib/util/words.h"
+
+struct origin {
+	char *file, *directory; /* absolute */
+	struct words environment; /* NAME=VALUE; the caller supplies those that no app remembers */
+	json_t *apps; /* the part of the roster that came from this file, in any release */
+};
+
+/* With updates_env, the caller's variables override the remembered ones. Returns 0 or a negative errno. Call
+ * origin_done() in either case. */
+int origin_load(const char *file, json_t *roster, bool updates_env, struct origin *ret);
+void origin_done(struct origin *o);
+/* Adds the directory and the environment to an app's memo (roster.h). */
+void origin_add_to_memo(const struct origin *o, json_t *memo);
+/* Returns the value of a variable, or NULL. */
+const char *origin_get_variable(const struct origin *o, const char *name);
+/* Returns true if both paths lead to one file, or to its copies in two releases of a project. */
+bool origin_is_same_file(const char *a, const char *b);
+
+#endif

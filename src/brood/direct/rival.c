@@ -1,0 +1,164 @@
+/*
+ * rival: reads command lines from /proc. A pid file or a socket would prove less, because unrelated files
+ * often share the sample's /tmp/supervisord.pid.
+ */
+#include "brood/direct/rival.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/direct/origin.h"
+#include "brood/import/importfile.h"
+#include "lib/linux/proc.h"
+#include "lib/util/mem.h"
+
+struct search {
+	const char *file;
+	pid_t found;
+};
+
+static ssize_t
+read_proc_file(pid_t pid, const char *name, char *buf, size_t size)
+{
+	char path[64];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
+	return proc_read_small(path, buf, size);
+}
+
+/* In a container, the same path is another file. NSpid has a column for each nested PID namespace. */
+static bool
+is_in_container(pid_t pid)
+{
+	static const char label[] = "\nNSpid:\t";
+	char status[4096];
+	const char *at = read_proc_file(pid, "status", status, sizeof(status)) > 0
+	                     ? strstr(status, label)
+	                     : NULL;
+
+	if (!at)
+		return false;
+	at += strlen(label);
+	return at[strcspn(at, "\t\n")] == '\t';
+}
+
+/* Returns supervisord's own arguments, or NULL for any other program. */
+static char *const *
+skip_to_arguments(char *const *argv)
+{
+	static const char *const names[] = {
+	    "supervisord", "supervisord.py", "supervisor.supervisord", NULL};
+
+	if (strstr(path_base(*argv), "python"))
+		for (argv++; *argv && **argv == '-';)
+			argv++;
+	return *argv && word_is(path_base(*argv), names) ? argv + 1 : NULL;
+}
+
+/* Returns the value of -c or --configuration, or NULL. getopt allows "-nc FILE" and "--config=FILE" too. */
+static const char *
+find_configuration_option(char *const *args)
+{
+	for (; *args; args++) {
+		const char *letter = **args == '-' ? *args + 1 + strspn(*args + 1, "nskt") : "";
+
+		if (word_begins(*args, "--co"))
+			return strchr(*args, '=') ? strchr(*args, '=') + 1 : args[1];
+		if (*letter == 'c')
+			return letter[1] ? letter + 1 : args[1];
+	}
+	return NULL;
+}
+
+/* Returns the absolute path of an existing file (mem_free()), or NULL. A daemon may have left the directory
+ * that it started in, which PWD still names. */
+static char *
+locate_for_process(pid_t pid, const char *name)
+{
+	char link[64], *bytes = NULL, *path = NULL, *cwd;
+	const char *directories[2] = {NULL};
+	size_t len = 0;
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)pid);
+	cwd = realpath(link, NULL);
+	directories[0] = *name == '/' ? "/" : cwd;
+	if (proc_environ(pid, &bytes, &len) == 0 && len > 0 && bytes[len - 1] == '\0')
+		directories[1] = proc_environ_find(bytes, len, "PWD");
+	for (size_t i = 0; i < 2 && !path; i++) {
+		path = directories[i] ? import_path(directories[i], name) : NULL;
+		if (path && access(path, F_OK) < 0) {
+			mem_free(path);
+			path = NULL;
+		}
+	}
+	free(bytes);
+	free(cwd);
+	return path;
+}
+
+/* Without -c, supervisord takes the first file that exists: beside its bin directory, in its working
+ * directory, or in /etc. Returns as locate_for_process(). */
+static char *
+locate_default(pid_t pid, const char *script)
+{
+	static const char *const names[] = {"../../etc/supervisord.conf", "../../supervisord.conf",
+	    "supervisord.conf", "etc/supervisord.conf", "/etc/supervisord.conf",
+	    "/etc/supervisor/supervisord.conf", NULL};
+	char *path = NULL;
+
+	for (const char *const *name = names; *name && !path; name++) {
+		struct str candidate = {0};
+
+		if (**name == '.')
+			str_addf(&candidate, "%s/", script);
+		str_add(&candidate, *name);
+		path = locate_for_process(pid, str_text(&candidate));
+		str_free(&candidate);
+	}
+	return path;
+}
+
+static bool
+is_running_file(pid_t pid, char *const *args, const char *file)
+{
+	const char *option = find_configuration_option(args);
+	char *path = option ? locate_for_process(pid, option) : locate_default(pid, args[-1]);
+	bool is_running = path && origin_is_same_file(file, path);
+	struct words includes = {0};
+
+	if (path && !is_running)
+		importfile_list_includes(path, &includes);
+	for (size_t i = 0; i < includes.len; i++)
+		is_running |= origin_is_same_file(file, includes.items[i]);
+	words_free(&includes);
+	mem_free(path);
+	return is_running;
+}
+
+static void
+check_process(void *arg, pid_t pid)
+{
+	struct search *s = arg;
+	char line[4096];
+	ssize_t len = s->found ? 0 : read_proc_file(pid, "cmdline", line, sizeof(line));
+	struct words argv = {0};
+	char *const *args;
+
+	for (ssize_t at = 0; at < len; at += (ssize_t)strlen(line + at) + 1)
+		words_add(&argv, line + at);
+	args = argv.len > 0 ? skip_to_arguments(argv.items) : NULL;
+	if (args && !is_in_container(pid) && is_running_file(pid, args, s->file))
+		s->found = pid;
+	words_free(&argv);
+}
+
+pid_t
+rival_find(const char *file)
+{
+	struct search s = {.file = file};
+
+	(void)proc_each(check_process, &s);
+	return s.found;
+}

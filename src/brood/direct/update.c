@@ -1,0 +1,275 @@
+/*
+ * update: makes the whole plan and every text first, so that an error changes nothing. Removed programs then
+ * stop before any other starts, because a renamed one needs its port and its locks.
+ */
+#include "brood/direct/update.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/commands/apply.h"
+#include "brood/direct/fileapps.h"
+#include "brood/fanout.h"
+#include "brood/resolve.h"
+#include "brood/start/savedverb.h"
+#include "brood/start/startmaster.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/util/mem.h"
+
+enum update_action { UPDATE_KEEP, UPDATE_START, UPDATE_RELOAD, UPDATE_REMOVE, UPDATE_MAX };
+
+struct update_step {
+	enum update_action action;
+	const char *why;
+	bool stops; /* before the app gets its new text */
+	bool starts; /* afterward, in spite of autostart=false */
+	bool enables; /* at boot */
+};
+
+struct update {
+	struct update_step *steps; /* one for each app */
+	struct saved_list removals, deploys; /* fanout jobs */
+	json_t *plan; /* as a master would send it */
+};
+
+/* --- the plan ------------------------------------------------------------------------------- */
+
+/* As under supervisord, a changed program starts afresh: autostart decides, whatever its state was. */
+static struct update_step
+decide_step(const struct fileapps *fa, const struct fileapp *app)
+{
+	const struct cli *cli = fa->file.cli;
+	const char *state = text_of(app->known, "state");
+	bool is_apply = cli->verb->file == FILE_APPLIES, has_failed = strcmp(state, "failed") == 0;
+	bool is_stopped = strcmp(state, "resting") == 0 || strcmp(state, "stopping") == 0;
+	bool is_manual = draft_has_key(fa->draft.apps[app->index], "autostart");
+	bool starts = is_manual && !is_apply && fa->only.len > 0;
+	bool should_run = !is_manual || starts;
+
+	if (!*state)
+		return (struct update_step){.action = UPDATE_START,
+		    .why = should_run ? "not running" : "autostart=false leaves it stopped",
+		    .starts = starts};
+	if (fileapps_has_changed(fa, app))
+		return (struct update_step){.action = UPDATE_RELOAD,
+		    .why = should_run ? "changed" : "changed; autostart=false leaves it stopped",
+		    .stops = !should_run && !is_stopped,
+		    .starts = starts};
+	if ((is_stopped || has_failed) && should_run && !is_apply)
+		return (struct update_step){
+		    .action = UPDATE_START, .why = "not running", .starts = starts};
+	if (cli_changes_app(cli) || (!is_stopped && !is_apply && cli->verb->run != cmd_start))
+		return (struct update_step){.action = UPDATE_RELOAD, .why = ""};
+	if (has_failed)
+		return (struct update_step){.action = UPDATE_KEEP, .why = "it has failed"};
+	return (struct update_step){.action = UPDATE_KEEP, .why = is_stopped ? "stopped" : ""};
+}
+
+static bool
+is_file_enabled(const struct fileapps *fa)
+{
+	const char *name;
+	json_t *entry;
+
+	json_object_foreach(fa->origin.apps, name, entry)
+	{
+		if (saved_get_boot(saved_run_dir(fa->file.cli), name) == SAVED_ENABLED)
+			return true;
+	}
+	for (size_t i = 0; i < fa->len; i++)
+		if (saved_get_boot(saved_run_dir(fa->file.cli), fa->items[i].name) == SAVED_ENABLED)
+			return true;
+	return false;
+}
+
+static int
+check_app(const struct fileapps *fa, struct fileapp *app)
+{
+	const struct cli *cli = fa->file.cli;
+	char *obstacle = fileapps_find_obstacle(fa, app);
+	int code = CLI_OK;
+
+	if (obstacle)
+		code = cli_fail(cli, CLI_FAILED, "nothing was changed: %s", obstacle);
+	else if (!*text_of(app->known, "state") &&
+	         saved_is_served(cli, &(struct saved){.name = app->name}))
+		code = cli_fail(cli, CLI_NO_MASTER,
+		    "nothing was changed: the master of %s is not responding", app->name);
+	mem_free(obstacle);
+	return code;
+}
+
+static int
+plan_app(struct fileapps *fa, size_t index, bool is_enabled, struct update *u)
+{
+	static const char *const actions[UPDATE_MAX] = {[UPDATE_KEEP] = "keep",
+	    [UPDATE_START] = "start",
+	    [UPDATE_RELOAD] = "reload",
+	    [UPDATE_REMOVE] = "remove"};
+	static const struct update_step removal = {
+	    .action = UPDATE_REMOVE, .why = "not in the configuration"};
+	struct update_step *step = &u->steps[index];
+	struct fileapp *app = &fa->items[index];
+	struct str text = {0};
+	int code = check_app(fa, app);
+
+	if (code != CLI_OK)
+		return code;
+	*step = app->is_unlisted ? removal : decide_step(fa, app);
+	step->enables = is_enabled && !app->known;
+	(void)json_array_append_new(
+	    u->plan, json_pack("{s:s, s:s, s:s}", "app", app->name, "action", actions[step->action],
+	                 "why", step->why));
+	if (step->action == UPDATE_REMOVE) {
+		u->removals.items[u->removals.len++] = (struct saved){.name = app->name};
+	} else if (step->action != UPDATE_KEEP) {
+		code = fileapps_add_instance(fa, app, &text);
+		u->deploys.items[u->deploys.len++] =
+		    (struct saved){.name = app->name, .next_text = text.data, .step = step};
+	}
+	return code;
+}
+
+/* --- the jobs, each in a child process ------------------------------------------------------ */
+
+static int
+remove_app(const struct cli *cli, struct target *t)
+{
+	t->saved = (struct saved){0};
+	target_look_up(cli, t);
+	t->name = t->instance_name;
+	t->saved.enabled = false; /* no hint about `brood enable`, which new programs inherit */
+	return cmd_delete(cli, t);
+}
+
+static int
+connect_master(const struct cli *cli, struct target *t)
+{
+	struct failure f = {0};
+
+	if (!t->instance.client && instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0)
+		return cli_fail_done(cli, &f);
+	t->name = t->app = t->instance_name;
+	return CLI_OK;
+}
+
+static int
+start_master(const struct cli *cli, struct target *t)
+{
+	const struct saved *job = &t->saved;
+	struct failure f = {0};
+	struct saved s = {0};
+	struct str text = {0};
+	int code;
+
+	str_add(&text, job->next_text);
+	code = savedverb_start_command(cli, &(struct start){0}, job->name, &text);
+	if (job->step->enables && saved_load(saved_run_dir(cli), job->name, &s) == 0 &&
+	    saved_enable(&s, true, &f) < 0)
+		code = cli_fail_done(cli, &f);
+	if (code == CLI_OK && job->step->starts && (code = connect_master(cli, t)) == CLI_OK)
+		code = cmd_start_app(cli, t);
+	saved_done(&s);
+	str_free(&text);
+	return code;
+}
+
+static int
+replace_app(const struct cli *cli, struct target *t)
+{
+	const struct saved *job = &t->saved;
+	int code = connect_master(cli, t);
+
+	if (code == CLI_OK && job->step->stops)
+		code = cmd_stop(cli, t);
+	if (code == CLI_OK)
+		code =
+		    deploy_to_master(cli, t, job->step->starts ? job->name : NULL, job->next_text);
+	return code;
+}
+
+static int
+deploy_app(const struct cli *cli, struct target *t)
+{
+	json_t *outer = cli_hold_documents();
+	int code = saved_is_served(cli, &t->saved) ? replace_app(cli, t) : start_master(cli, t);
+
+	cli_pass_documents(cli, outer, true);
+	return code;
+}
+
+/* --- the command ---------------------------------------------------------------------------- */
+
+/* With --json, appends an object for each job to results. */
+static int
+run_jobs(const struct cli *cli, const struct saved_list *jobs, fanout_job_fn fn, json_t *results)
+{
+	json_t *outer = cli_hold_documents(), *documents;
+	int code = fanout_run(cli, jobs, fn, false);
+
+	documents = cli_release_documents(outer);
+	(void)json_array_extend(
+	    results, json_object_get(json_array_get(documents, 0), "instances"));
+	json_decref(documents);
+	return code;
+}
+
+static int
+carry_out(const struct cli *cli, const struct update *u)
+{
+	json_t *document = json_pack("{s:O, s:[]}", "plan", u->plan, "instances");
+	json_t *results = json_object_get(document, "instances");
+	struct cli waiting = *cli;
+	int code = CLI_OK;
+
+	waiting.no_wait = false;
+	apply_print_plan(cli, u->plan);
+	if (!cli->dry_run)
+		code = run_jobs(&waiting, &u->removals, remove_app, results);
+	if (!cli->dry_run && code == CLI_OK && !interrupt_pending()) {
+		code = run_jobs(cli, &u->deploys, deploy_app, results);
+		if (code != CLI_OK && !cli->json && json_array_size(u->plan) > 1)
+			cli_fail(cli, code,
+			    "each error above affects only its own program; see `brood ls`");
+	} else if (!cli->dry_run && u->deploys.len > 0) {
+		cli_hint(cli, "nothing was started or replaced; run the command again");
+	}
+	if (cli->json)
+		(void)cli_print_json(cli, document, false);
+	json_decref(document);
+	return code;
+}
+
+int
+update_run(struct fileapps *fa)
+{
+	const struct cli *cli = fa->file.cli;
+	const char *path = origin_get_variable(&fa->origin, "PATH");
+	struct update u = {.steps = calloc(fa->len + 1, sizeof(*u.steps)),
+	    .removals.items = calloc(fa->len + 1, sizeof(struct saved)),
+	    .deploys.items = calloc(fa->len + 1, sizeof(struct saved)),
+	    .plan = json_array()};
+	bool has_memory = u.steps && u.removals.items && u.deploys.items && u.plan;
+	bool is_enabled = is_file_enabled(fa);
+	int code = has_memory ? CLI_OK : cli_fail(cli, CLI_SYSTEM, "out of memory");
+
+	if (path) /* a new master looks for its program there */
+		(void)setenv("PATH", path, 1);
+	fileapps_print_notes(fa);
+	for (size_t i = 0; has_memory && i < fa->len && code == CLI_OK; i++)
+		code = plan_app(fa, i, is_enabled, &u);
+	if (code == CLI_OK)
+		code = carry_out(cli, &u);
+	if (is_enabled && !is_file_enabled(fa))
+		cli_hint(cli, "no enabled program is left; run `brood enable` after you add one");
+	for (size_t i = 0; i < u.deploys.len; i++)
+		mem_free(u.deploys.items[i].next_text);
+	free(u.deploys.items);
+	free(u.removals.items);
+	free(u.steps);
+	json_decref(u.plan);
+	return code;
+}

@@ -1,0 +1,207 @@
+# A supervisord.conf in the background: `brood apply FILE` is `supervisorctl update`.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	mkdir -p "$T/etc/conf.d" "$T/bin"
+	cd "$T/etc" || return
+	F=$T/etc/supervisord.conf
+	printf '[supervisord]\nlogfile=master.log\nidentifier=shop\n[include]\nfiles=conf.d/*.conf\n' > "$F"
+	printf '#!/bin/sh\nexit 127\n' > "$T/bin/systemctl" # as if it were not installed
+	chmod +x "$T/bin/systemctl"
+	PATH=$T/bin:$PATH
+}
+
+teardown() {
+	brood shutdown --all
+	common_teardown
+}
+
+# program NAME [LINE...]: writes conf.d/NAME.conf, with the LINEs from line 4 on
+program() {
+	printf '%s\n' "[program:$1]" 'command=sleep 1000' startsecs=0 "${@:2}" > "$T/etc/conf.d/$1.conf"
+}
+
+# plans STEPS ARG...: runs brood, whose plan must have these steps besides "keep"
+plans() {
+	local document
+
+	document=$(brood "${@:2}" --json) || return
+	echo "$document"
+	[ "$(jq -r '[.plan[] | select(.action != "keep") | "\(.action) \(.app)"] | join(", ")' <<< "$document")" = "$1" ]
+}
+
+# workers_are APP=COUNT...
+workers_are() {
+	local each
+
+	for each; do
+		[ "$(brood pid "${each%=*}" | wc -l)" = "${each#*=}" ] || return
+	done
+}
+
+has_variable() {
+	await_exec "$(brood pid "$1.0")" && brood env "$1.0" | grep -Fx "$2"
+}
+
+@test "apply starts, replaces and removes programs, and leaves the rest alone" {
+	program kept && program edited && program gone
+	plans 'start edited, start gone, start kept' apply supervisord.conf
+	kept=$(brood pid kept) edited=$(brood pid edited) gone=$(brood pid gone)
+	program kept '; a comment' && program edited environment=V=2 && program new
+	rm conf.d/gone.conf
+	plans 'reload edited, start new, remove gone' apply --dry-run "$F"
+	[ "$(brood pid edited) $(brood pid gone)" = "$edited $gone" ]
+	plans 'start new' apply "$F" --only new
+	plans 'reload edited, remove gone' apply -c "$F"
+	[ "$(brood pid kept)" = "$kept" ]
+	has_variable edited V=2
+	ended "$gone"
+	run -0 brood apply "$F"
+	[[ $output == *"nothing to change"* && $output != *note:* ]]
+	[ "$(brood pm2 jlist)" = '[]' ]
+	program kept command=/nowhere && program new environment=V=3
+	run -1 brood apply "$F"
+	[ "$(brood pid kept)" = "$kept" ]
+	has_variable new V=3
+	plans 'reload kept' apply --dry-run "$F"
+	rm conf.d/*
+	plans 'remove edited, remove kept, remove new' apply "$F"
+	plans '' apply "$F"
+	ended "$kept"
+}
+
+@test "a broken include names its file and line, and changes nothing" {
+	program a && program b
+	brood apply "$F"
+	pids=$(brood pid a && brood pid b)
+	program a environment=V=2
+	for line in nonsense command= 'command=sh "' 'command=date +%s' 'command=%(ENV_NOT_SET)s' numprocs=two \
+		autostart=flase stopsignal=NONE exitcodes=x umask=9 priority=x environment=A user=no-such-user \
+		stdout_logfile_maxbytes=big stderr_logfile=/nowhere/b.log; do
+		program b "$line" stdout_logfile=b.log
+		run -78 brood apply "$F"
+		[[ $output == *"/conf.d/b.conf:4:"* ]]
+	done
+	program b '[group:g]' programs=a,c
+	run -78 brood restart "$F"
+	[[ $output == *"/conf.d/b.conf:5:"*"[program:c]"* ]]
+	ln -sf nowhere conf.d/b.conf
+	run -78 brood apply "$F"
+	[[ $output == *"supervisord.conf:5:"*"/conf.d/b.conf: No such file"* ]]
+	rm -r conf.d && ln -s conf.d conf.d # unreadable even for root
+	run -78 brood apply "$F"
+	[[ $output == *"supervisord.conf:5:"*"cannot read"* ]]
+	[ "$(brood pid a && brood pid b)" = "$pids" ]
+	brood delete "$F"
+	workers_are a=0 b=0
+}
+
+@test "a program keeps its state until it changes, and then follows autostart" {
+	program auto && program manual autostart=false
+	brood start "$F"
+	workers_are auto=1 manual=0
+	brood stop auto && brood start manual
+	plans '' apply "$F"
+	workers_are auto=0 manual=1
+	program auto environment=V=2 && program manual autostart=false environment=V=2
+	brood apply "$F"
+	workers_are auto=1 manual=0
+	plans '' start "$F"
+	plans 'reload auto' restart "$F"
+	brood shutdown -i manual
+	brood start manual
+	has_variable manual V=2
+	plans 'reload auto, reload manual' deploy "$F"
+	workers_are auto=1 manual=1
+	brood stop "$F"
+	workers_are auto=0 manual=0
+	plans 'start auto' start "$F"
+	plans 'start manual' start "$F" --only manual
+	workers_are auto=1 manual=1
+}
+
+@test "groups and programs are named, replaced and stopped as under supervisord" {
+	program a priority=1 && program mail '[group:jobs]' programs=mail,queue
+	program queue numprocs=2 numprocs_start=1 'command=sleep 100%(process_num)d'
+	brood apply "$F"
+	brood stop queue: a:
+	workers_are a=0 mail=1 queue-1=0 queue-2=0
+	brood start 'queue:*' 'a:*'
+	brood stop jobs:
+	workers_are a=1 mail=0 queue-1=0 queue-2=0
+	program mail environment=V=2 '[group:jobs]' programs=mail,queue
+	plans 'reload mail, reload queue-1, reload queue-2' apply "$F" --only jobs
+	run -0 brood stop "$F"
+	[[ ${lines[-1]} == a:* ]]
+}
+
+@test "the first command's directory and variables last, and new programs start at boot too" {
+	program a 'environment=V="%(ENV_STAGE)s"'
+	big=$(printf '%40000s' '')
+	STAGE='$live 100%' BIG=$big BIGGER=$big brood apply supervisord.conf
+	brood enable supervisord.conf
+	cd /
+	program b 'environment=V="%(ENV_STAGE)s"' && program manual autostart=false
+	STAGE=other plans 'start b, start manual' apply "$F"
+	brood stop a
+	brood shutdown --all
+	brood start --all
+	workers_are a=1 b=1 manual=0
+	has_variable b 'V=$live 100%'
+	[ "/proc/$(brood pid b)/cwd" -ef "$T/etc" ]
+	STAGE=next brood restart --update-env "$F"
+	plans '' apply "$F"
+	has_variable a V=next
+}
+
+@test "a file owns its programs across releases, and no others" {
+	program a
+	mkdir "$T/releases"
+	cp -r . "$T/releases/1" && cp -r . "$T/releases/2"
+	ln -s releases/1 "$T/current"
+	(cd "$T/releases/1" && brood apply supervisord.conf)
+	run -1 brood apply "$F"
+	[[ $output == *"a belongs to $T/"* ]]
+	rm conf.d/a.conf
+	plans '' apply "$F"
+	brood start -a b -l none --set ready=uptime:0s -- sleep 1000
+	program b
+	run -1 brood apply "$F"
+	[[ $output == *"another app is called b"* ]]
+	ln -sfn releases/2 "$T/current" && rm -r "$T/releases/1"
+	cd "$T/releases/2"
+	plans 'reload a' apply supervisord.conf
+	[ "/proc/$(brood pid a)/cwd" -ef . ]
+}
+
+@test "nothing starts while supervisord is running the file" {
+	need python3
+	program a
+	echo 'import os, time; os.chdir("/"); print(os.getpid(), flush=True); time.sleep(1000)' > "$T/bin/supervisord"
+	echo '[supervisord]' > other.conf
+	for options in "-n -c $F" '-nc supervisord.conf' "--configuration=$F" '' '-c other.conf'; do
+		: > pid
+		spawn bash -c "exec python3 '$T/bin/supervisord' $options > pid"
+		retry_until 30 test -s pid
+		[ "$options" != '-c other.conf' ] || break
+		run -1 brood apply "$F"
+		[[ $output == *"supervisord (pid $(< pid))"* ]]
+		run -1 brood start conf.d/a.conf
+		run -0 brood apply --dry-run "$F"
+		[[ $output == *"warning: supervisord"* ]]
+		kill "$(< pid)"
+		retry_until 30 ended "$(< pid)"
+	done
+	plans 'start a' apply "$F"
+	kill "$(< pid)"
+}
+
+@test "update and reread name the command" {
+	run -64 brood update
+	[[ $output == *'`brood apply supervisord.conf`'* ]]
+	run -64 brood reread
+	[[ $output == *'`brood apply --dry-run supervisord.conf`'* ]]
+}
