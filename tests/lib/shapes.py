@@ -90,6 +90,7 @@ DETAILS = {
     "last_error?": LOGGED, "log": List(LOGGED), "clients?": CLIENTS,
     "peers?": Map({"connections": COUNT, "connecting?": COUNT, "received_ms_ago?": COUNT,
                    "longest_silence_ms?": COUNT}),
+    "primary_skipped?": BOOL,
     "oom_kill?": {"time": TIME, "count": COUNT}, "max_cpu?": {"throttled_ms": COUNT, "uptime_ms": COUNT},
 }
 APP = {

@@ -33,7 +33,7 @@ web() {
 
 @test "messages to a primary that does not run are named once, with what to set" {
 	web 'workers = 2'
-	retry_until 20 logged 'messages to the cluster primary .*env node.*take = bind with workers = 1.*relay = all'
+	retry_until 20 logged 'messages to the cluster primary .*node_primary = yes.*relay = all'
 	retry_until 20 have_sent 2
 	log_count_is 'messages to the cluster primary' 1
 }
@@ -41,6 +41,35 @@ web() {
 # have_sent N: so many workers have sent a message that nobody took
 have_sent() {
 	[ "$(brood status --json | jq '[.apps[0].slots[].worker.messages_skipped|select(. > 0)]|length')" = "$1" ]
+}
+
+@test "skipped primary code draws one warning, and why shows it until node_primary is set" {
+	web 'workers = 2'
+	log_has 'cluster.isPrimary does not run.*only forks.*node_primary = yes'
+	ctl reload web
+	ctl upgrade
+	log_count_is 'cluster.isPrimary does not run' 1
+	run -0 ctl why web
+	[ "$(grep -c 'node_primary = yes' <<< "$output")" = 1 ]
+
+	sed -i 's/^workers = 2/workers = 1\nnode_primary = yes/' "$CONF"
+	ctl reload web
+	log_has 'requests: 7'
+	run -0 ctl why web
+	[[ $output != *node_primary* ]]
+}
+
+@test "an app that only listens is not warned of a primary, even if it hides its stack traces" {
+	cat > app.js <<- END
+		Error.stackTraceLimit = 0;
+		Error.prepareStackTrace = () => 'hidden';
+		require('http').createServer((request, response) => response.end(new Error().stack))
+			.listen($PORT, '127.0.0.1');
+	END
+	web 'workers = 1'
+	[ "$(get /)" = hidden ]
+	run -0 ctl events
+	[[ $output != *isPrimary* ]]
 }
 
 @test "with take = bind and one worker the primary runs, and forks its own workers" {
