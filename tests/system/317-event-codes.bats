@@ -56,7 +56,7 @@ replayed() {
 	conf "${first[@]}" 'command = sleep 1000' 'ready_timeout = 1s'
 	run -1 replayed deploy
 	[[ ${lines[-1]} == *"deploy failed (b.0: not ready within 1s)"* ]]
-	conf "${first[@]}" 'command = false' 'restart_limit = 2'
+	conf "${first[@]}" 'command = false' 'restart_limit = 2/60s'
 	run -1 replayed restart b
 	[[ ${lines[-1]} == *"restart failed (b"*": exit 1)"* && ${lines[-1]} != *"failed starts"* ]]
 }
@@ -101,4 +101,19 @@ replayed() {
 	ctl events --json | json_holds -s 'any(.event == "ready_assumed" and .code == "ready_unsignaled")
 		and any(.code == "worker_ready" and .ready_by == "time")
 		and any(.code == "worker_exit" and .cause == "operator")'
+}
+
+@test "scrambled: a release command, a probation, and a link to a bad release" {
+	mkdir -p releases/{1,2,3}
+	touch releases/{1,2}/good
+	ln -s releases/1 current
+	conf '[app:a]' "${IDLE[@]}" 'directory = current' 'release = ls good' 'probation = 200ms'
+	start_master
+	ln -sfn releases/2 current
+	run -0 replayed deploy
+	[[ ${lines[0]} == "deploying release 2 to a" && $output != *200ms* ]]
+	ln -sfn releases/3 current
+	run -1 replayed deploy
+	[[ $output == *"if your script does not move the link back, run"* ]]
+	run -0 replayed rollback
 }
