@@ -78,7 +78,7 @@ command = sh -c 'cat >> $T/told'"
 	soon 'web.0: .* is idle' stack web
 	get /spin
 	soon 'stalled.*blocked in spin \(app.js:7\); event loop blocked' status
-	says "got stuck .* in spin \\(app.js:7\\).*at spin \\($HANG/app.js:7\\)" why web
+	says "got stuck .* in spin \\(app.js:7\\)[^,].*at spin \\($HANG/app.js:7\\)" why web
 	run -0 ctl stack web.0
 	[[ ${lines[0]} == *"(pid $(worker 0)) is blocked in spin (app.js:7)" ]]
 	[ "$(ctl stack web --json | jq '.[0].processes[0].threads[0].frames[0].line')" = 7 ]
@@ -121,7 +121,7 @@ command = sh -c 'cat >> $T/told'"
 	get /runChild
 	soon 'blocked in epoll_p?wait\(\) on child process [0-9]+ \(cat\)' status
 	echo > "$T/fifo"
-	soon 'is ready.*got stuck .* in runChild \(app.js:19\)' why web
+	soon 'is ready.*got stuck .* in runChild \(app.js:19\), and has since recovered' why web
 }
 
 @test "node: the addon takes no signal and opens no socket, and node_preload = no leaves it out" {

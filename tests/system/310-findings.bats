@@ -101,6 +101,20 @@ master_is_not() {
 	stop_master
 }
 
+@test "after a deploy of several apps, 5xx responses suggest rolling back all of them" {
+	mkdir -p releases/{1,2}
+	echo 'exec sleep 1000' | tee releases/{1,2}/api.sh
+	ln -s releases/1 current
+	start_server $'directory = current\n[app:api]\ncommand = sh api.sh\ndirectory = current\nworkers = 1\nlisten = none'
+	ln -sfn releases/2 current
+	ctl deploy
+	send_requests 10
+	await_findings http_errors
+	why_has 'with .brood rollback.$'
+	ctl rollback
+	stop_master
+}
+
 @test "a link to a rejected release is reported once, with a command that repairs it" {
 	mkdir -p "my app"/releases/{1,2}
 	ln -s releases/1 "my app/current"
@@ -153,9 +167,36 @@ master_is_not() {
 	echo 'exec sleep 1000' > app.sh
 	ctl reload shop
 	why_lacks 'last crash'
+	shop_says 'current version started successfully'
 	ended=$(ctl history --json | jq '.history[-1] | (.time | sub("\\..*"; "Z") | fromdate) + .duration_ms / 1000 | floor')
 	[[ $(ctl why shop) =~ reloaded\ ([0-9]+)(ms|m|[.s]) ]]
 	[ "${BASH_REMATCH[2]}" = ms ] || [ "${BASH_REMATCH[1]}" -le $((EPOCHSECONDS + 1 - ended)) ]
+	stop_master
+}
+
+@test "why says that it has counted only the tail of a busy log" {
+	mkfifo lines
+	start_app $'command = sh -c "exec cat <> lines"\nlisten = none\nready = delay:10ms'
+	floods_and_says() {
+		seq -f 'GET /%g 200 1 ms' 30000 > lines
+		shop_says "$1"
+	}
+	retry_until 30 floods_and_says 'logged in the last [0-9.]+ ?m?s: [0-9]+ x 200$'
+	stop_master
+}
+
+@test "why keeps the line that names an error, and leaves a repaired migration out of its summary" {
+	touch migrate.sh
+	start_app $'command = sleep 1000\nlisten = none\nready = delay:10ms\nrelease = sh migrate.sh'
+	printf 'echo >&2 %s\n' 'ERROR no handler' body headers route queue 'KeyError: invoice' > errors.sh
+	echo 'sleep 0.5; sh errors.sh; sleep 0.5; exit 1' > migrate.sh
+	run -1 ctl reload shop
+	why_has KeyError
+	: > migrate.sh
+	ctl reload shop
+	shop_says 'during a failed migration.*: ERROR no handler'
+	why_lacks 'KeyError|no handler'
+	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
 	stop_master
 }
 
@@ -219,13 +260,13 @@ command = sleep 1000
 workers = 1
 listen = none"
 	seq -f 'GET /%g 200 1 ms' 20 > lines
-	retry_until 30 shop_says 'last minute: 20 x 200$'
+	retry_until 30 shop_says 'last ([0-9.]+ ?m?s|minute): 20 x 200$'
 	shop_says overcommit
 	ctl reload api
 	run -0 ctl why
 	[[ ${#lines[@]} == 1 && $output == *"; api: reloaded "* && $output != *overcommit* ]]
 	seq -f '"GET /%g HTTP/1.1" 429 0' 10 > lines
-	retry_until 30 why_has '^shop: .*last minute: 20 x 200, 10 x 429$'
+	retry_until 30 why_has '^shop: .*in the last .*: 20 x 200, 10 x 429$'
 	touch sick
 	retry_until 30 why_has '^shop: brood warned .*: health check test failed'
 	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why

@@ -36,6 +36,8 @@ const char *diagnosis_release_of(const json_t *o, char buf[64]);
 bool diagnosis_is_trouble(const json_t *record);
 /* Returns true for an unexpected exit, unless brood stopped the worker, or it was ready and exited with 0. */
 bool diagnosis_is_crash(const json_t *record);
+/* Returns true if the worker never became ready, and a later version of the app has. */
+bool diagnosis_is_superseded(const json_t *app, const json_t *record);
 /* Returns the latest exit record in why that is its last crash or matches, or NULL. */
 const json_t *diagnosis_find_exit(const json_t *why, bool (*matches)(const json_t *record));
 
