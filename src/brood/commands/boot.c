@@ -25,6 +25,7 @@
 #include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/commands/bootcheck.h"
+#include "brood/start/project.h"
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
 #include "brood/start/session.h"
@@ -376,8 +377,11 @@ mark(const struct cli *cli, struct saved_list *l, bool on)
 	for (size_t i = 0; i < l->len; i++) {
 		if (saved_enable(&l->items[i], on, &f) < 0)
 			return cli_fail_done(cli, &f);
-		if (!cli->json)
-			printf(on ? "enabled %s\n" : "disabled %s at boot\n", l->items[i].name);
+		if (cli->json)
+			continue;
+		printf("%s ", on ? "enabled" : "disabled");
+		project_print_name(&l->items[i], l->items[i].name);
+		(void)puts(on ? "" : " at boot");
 	}
 	return CLI_OK;
 }

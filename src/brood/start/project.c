@@ -685,3 +685,16 @@ project_name(
 		(void)snprintf(name, NAMING_SIZE, "%.*s",
 		    (int)(strlen(base) - (has_ending ? strlen(".conf") : 0)), base);
 }
+
+bool
+project_is_unnamed(const struct saved *s)
+{
+	return s && s->is_file && s->command && strcmp(s->name, PROJECT_DEFAULT_NAME) == 0;
+}
+
+void
+project_print_name(const struct saved *s, const char *name)
+{
+	(void)fputs(project_is_unnamed(s) ? "the project in " : "", stdout);
+	term_put(stdout, project_is_unnamed(s) ? s->command : name);
+}

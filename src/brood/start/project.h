@@ -15,6 +15,7 @@ struct cli;
 struct conf;
 struct instance;
 struct rundir_places;
+struct saved;
 struct target;
 
 #define PROJECT_FILE         "./brood.conf"
@@ -72,5 +73,11 @@ void project_name(
     const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE]);
 /* The same as for a brood.conf, whatever the file is called. */
 void project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE]);
+
+/* Returns true if s, which may be NULL, has PROJECT_DEFAULT_NAME. In a message, that name would seem to mean
+ * brood itself, so such a project goes by its file. */
+bool project_is_unnamed(const struct saved *s);
+/* Prints "the project in FILE" for such a project, or else name. */
+void project_print_name(const struct saved *s, const char *name);
 
 #endif

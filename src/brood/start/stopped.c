@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "brood/cli.h"
+#include "brood/start/project.h"
 #include "brood/start/saved.h"
 #include "lib/proto/printable.h"
 
@@ -39,6 +40,8 @@ add(const struct cli *cli, struct instance_list *l, size_t sorted_len, const str
 	in->app = s->app ? strdup(s->app) : NULL;
 	if (s->fault)
 		failure_set(&in->why, CLI_FAILED, "cannot be started again: %s", s->fault);
+	else if (in->why.text.len == 0 && project_is_unnamed(s))
+		str_addf(&in->why.text, "the project in %s", s->command);
 }
 
 void
