@@ -319,7 +319,7 @@ complete -c brood -n '__fish_seen_subcommand_from events' -l lines -s n -x -d 's
 complete -c brood -n '__fish_seen_subcommand_from events' -l since -x -d 'start at TIME: 10m, 14:30, "2026-11-21 14:30"'
 complete -c brood -n '__fish_seen_subcommand_from events' -l until -x -d 'stop at TIME'
 complete -c brood -n '__fish_seen_subcommand_from events' -a '(brood __complete apps 2>/dev/null)'
-complete -c brood -n __fish_use_subcommand -a why -d 'explain why a worker crashed or is not running'
+complete -c brood -n __fish_use_subcommand -a why -d 'explain a crash, a hang or 5xx responses'
 complete -c brood -n '__fish_seen_subcommand_from why' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
 complete -c brood -n '__fish_seen_subcommand_from why' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
 complete -c brood -n '__fish_seen_subcommand_from why' -l json -d 'print JSON'

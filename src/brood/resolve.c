@@ -263,7 +263,7 @@ target_explain(const struct target *t, struct failure *f)
 {
 	const struct saved *s = &t->saved;
 
-	if (t->kind == RESOLVED_STOPPED && s->is_file && strcmp(s->name, PROJECT_DEFAULT_NAME) == 0)
+	if (t->kind == RESOLVED_STOPPED && project_is_unnamed(s))
 		failure_set(f, CLI_NO_MASTER,
 		    "the project in %s is stopped: `brood start %s` starts it", s->command,
 		    s->name);

@@ -77,11 +77,12 @@ FINDINGS = List({
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
 CLIENTS = {"connected": COUNT, "queued?": COUNT, "queued_ms?": COUNT, "unanswered?": COUNT, "unanswered_ms?": COUNT}
-LOGGED = {"line": TEXT, "time": TIME, "count": COUNT, "release?": TEXT}
+LOGGED = {"line": TEXT, "time": TIME, "count": COUNT, "release?": TEXT, "in_failed_migration?": BOOL}
 OWN_LOGGED = {"line": TEXT, "time?": TIME, "count": COUNT}
 DETAILS = {
     "files?": Map({"last_error?": OWN_LOGGED, "log": List(OWN_LOGGED)}),
     "statuses?": Map(COUNT),
+    "statuses_ms?": COUNT,
     "warning?": {"time": TIME, "event": TEXT, "text": TEXT, "count": COUNT},
     "deploy?": {"time": TIME, "command": TEXT, "outcome": TEXT, "app?": TEXT, "release": TEXT, "cause?": TEXT,
                 "duration_ms?": COUNT},
@@ -114,7 +115,8 @@ APP = {
                        "shape": one_of("shared kernel steered own"), "asked": BOOL,
                        "offered?": BOOL, "unused_as?": COUNT}),
     "recent_errors?": List({"generation": COUNT, "responses": COUNT, "errors": COUNT, "first_ms_ago": COUNT,
-                            "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL}),
+                            "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL,
+                            "with_other_apps?": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
     "check_skipped?": TEXT,
@@ -201,7 +203,8 @@ SHAPES = {
             "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL, "findings?": FINDINGS,
             "sandbox_problems?": List({"text": TEXT, "message?": TEXT}), "details?": DETAILS,
             "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(EXIT),
-                           "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},
+                           "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT,
+                                                 "is_over?": BOOL})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
     "message": {"message": TEXT, "running?": BOOL},

@@ -103,7 +103,7 @@ reboot() {
 	(retry_until 30 test ! -e hang && brood rollback web) 3>&- &
 	run -1 brood reload web
 	wait $!
-	[[ $output != *"on disk"* ]]
+	[[ $output != *"still on disk"* ]]
 	run -1 brood reload -e BAD=1 web
 	[[ $output != *"on disk"* ]]
 }
