@@ -376,6 +376,78 @@ START_TEST(rotation_keeps_mode_owner_and_group)
 }
 END_TEST
 
+static const struct {
+	bool is_module, has_logger;
+	unsigned keep;
+	const char *rotated;
+} openers[] = {
+    {true, true, 9, "web.log.brood.1"},
+    {true, true, 0, NULL},
+    {true, false, 9, "web.log.brood.1"},
+    {false, true, 9, "web.log.1"},
+};
+
+START_TEST(only_the_module_leaves_an_open_file_in_place)
+{
+	bool stays = openers[_i].is_module && openers[_i].has_logger;
+	struct stat before, after;
+	int logger;
+
+	rotation = (struct rotation){
+	    .bytes = 100000, .keep = openers[_i].keep, .is_module = openers[_i].is_module};
+	write_file(in_dir("web.log"), "", 0600);
+	ck_assert_int_eq(chmod(in_dir("web.log"), 0664), 0);
+	if (geteuid() == 0)
+		ck_assert_int_eq(chown(in_dir("web.log"), NOBODY, NOBODY), 0);
+	logger = open(in_dir("web.log"), O_WRONLY | O_APPEND | O_CLOEXEC);
+	ck_assert_int_eq(fstat(logger, &before), 0);
+	if (!openers[_i].has_logger) {
+		stays = fcntl(logger, F_SETLEASE, F_WRLCK) < 0; /* a container lacks CAP_LEASE */
+		fd_close(&logger);
+	}
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	say("one more\n");
+	ck_assert_int_eq(end_writer(), 0);
+	fd_close(&logger);
+	ck_assert_int_eq(stat(in_dir("web.log"), &after), 0);
+	ck_assert_int_eq(after.st_ino == before.st_ino, stays);
+	ck_assert_str_eq(read_file(in_dir("web.log")), "one more\n");
+	assert_like_the_first_file("web.log", 0664);
+	if (!openers[_i].rotated) {
+		ck_assert(!is_there("web.log.brood.1"));
+		return;
+	}
+	ck_assert_uint_eq(strlen(read_file(in_dir(openers[_i].rotated))), 100000);
+	assert_like_the_first_file(openers[_i].rotated, 0664);
+}
+END_TEST
+
+START_TEST(failed_copy_keeps_every_file)
+{
+	int logger;
+
+	if (!own_mounts())
+		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=160k,mode=700"), 0);
+	rotation = (struct rotation){.bytes = 100000, .keep = 1, .is_module = true};
+	write_file(in_dir("web.log.brood.1"), "old\n", 0600);
+	logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	say("one more\n");
+	ck_assert_int_eq(end_writer(), 0);
+	fd_close(&logger);
+	ck_assert_uint_eq(strlen(read_file(in_dir("web.log"))), 100009);
+	ck_assert_str_eq(read_file(in_dir("web.log.brood.1")), "old\n");
+	ck_assert(!is_there("web.log.brood.part"));
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "keeping the file"));
+	(void)umount2(test_dir, MNT_DETACH);
+}
+END_TEST
+
 START_TEST(deleted_file_is_created_again_without_losing_a_line)
 {
 	start_writer(RLIM_INFINITY);
@@ -587,6 +659,9 @@ main(void)
 	tcase_add_loop_test(t, old_files_make_room_on_a_full_disk, 0, 2);
 	tcase_add_loop_test(t, full_disk_keeps_the_latest_lines, 0, 2);
 	tcase_add_loop_test(t, rotation_keeps_mode_owner_and_group, 0, 2);
+	tcase_add_loop_test(
+	    t, only_the_module_leaves_an_open_file_in_place, 0, sizeof(openers) / sizeof(*openers));
+	tcase_add_test(t, failed_copy_keeps_every_file);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, dash_copies_to_standard_output);

@@ -17,7 +17,7 @@ struct stat;
 struct logfiles {
 	const char
 	    *path; /* of the current file, in the working directory; must outlive the struct */
-	const char *infix; /* between PATH and the number */
+	bool is_module; /* under pm2-logrotate, where the full files are called PATH.brood.N */
 	unsigned keep; /* full files that are kept; 0 = none */
 	pid_t gzip; /* 0 = not running */
 	unsigned at; /* the file that gzip reads: its number, and its inode */
@@ -27,7 +27,10 @@ struct logfiles {
 /* Puts the current file aside as PATH.1, and removes what is one too many. compress: gzip starts on
  * it, unless it still has the one before. fd: the descriptor by which the caller writes to PATH; if
  * PATH is another file by now, somebody else has put it aside, and nothing is done. Afterwards the
- * caller opens PATH anew. 0, or a negative errno with e: PATH is then where it was. */
+ * caller opens PATH anew. 0, or a negative errno with e: PATH is then where it was.
+ *
+ * With is_module, a file that may be open elsewhere is copied and emptied instead of renamed. The check takes
+ * a lease, so the caller must ignore SIGIO. */
 int logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e);
 /* Removes the oldest rotated file. Returns false if there are no more than `spare` of them. */
 bool logfiles_drop_oldest(struct logfiles *f, unsigned spare);
