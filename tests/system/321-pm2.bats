@@ -520,6 +520,105 @@ has_said() {
 	[ "$(stat -c %s logs/out.log)" -gt 300000 ]
 }
 
+@test "pm2-logrotate keeps the lines of a logger that has the file open" {
+	pm2 install pm2-logrotate
+	pm2 set pm2-logrotate:max_size 64K
+	pm2 set pm2-logrotate:compress true
+	talker a
+	exec {logger}>> logs/out.log
+	say a 1 80
+	retry_until 20 test -e logs/out.log.brood.1.gz
+	retry_until 20 keeps 1 80
+	printf '81 %01000d\n' 0 >&"$logger"
+	exec {logger}>&-
+	retry_until 20 keeps 1 81
+}
+
+@test "conf and get print pm2-logrotate's settings, once it is installed" {
+	run -0 pm2 conf
+	[[ $output != *pm2-logrotate* ]]
+	run -1 pm2 get pm2-logrotate
+	pm2 install pm2-logrotate
+	pm2 set pm2-logrotate:max_size 5M
+	for command in conf get 'conf pm2-logrotate:retain 2' 'get pm2-logrotate' 'get all'; do
+		# shellcheck disable=SC2086 # several words
+		run -0 pm2 $command
+		[[ $output == *":max_size 5M"*":retain 30"*":compress false"*":rotateInterval 0 0 * * *"* ]]
+	done
+	run -0 pm2 get pm2-logrotate:retain
+	[ "$output" = 'Value for module pm2-logrotate key retain: 30' ]
+	run -0 pm2 get pm2-logrotate:dateFormat
+	[[ $output == *"no equivalent"* ]]
+	run -1 pm2 get pm2-slack
+}
+
+# shows WORDS ARGUMENT...: `pm2 logs` prints exactly these lines
+shows() {
+	diff <(pm2 logs --raw --nostream "${@:2}" | xargs) - <<< "$1"
+}
+
+@test "logs shows the last lines of each stream of each app, and then follows" {
+	mkfifo web.in
+	pm2 start 'echo quiet; exec sleep 1000' -n job
+	pm2 start 'seq -f oops%.0f 3 >&2; cat <> web.in' -n web
+	seq 20000 > web.in # more than the master remembers
+	retry_until 20 shows 'quiet 19999 20000 oops2 oops3' --lines 2
+	shows '20000 oops3' web --lines 1
+	shows 'quiet 20000' --out --lines 1
+	shows 'oops1 oops2 oops3' --err
+	shows '' --lines 0
+	pm2 logs --raw --lines 1 > followed 3>&- &
+	retry_until 20 grep oops3 followed
+	echo new > web.in
+	retry_until 20 grep new followed
+	pm2 kill
+	wait $!
+	[ "$(xargs < followed)" = 'quiet 20000 oops3 new' ]
+}
+
+@test "logs searches only the end of a long file, unless it is asked for one stream" {
+	echo '2020-01-01T00:00:00.000Z web.0 err ancient' > all.log
+	truncate -s 40M all.log
+	echo >> all.log
+	pm2 start idle.sh -n web --log all.log
+	retry_until 20 shows hello
+	run -0 pm2 logs --nostream
+	[[ $output == *"add --err"* ]]
+	shows ancient --err
+}
+
+@test "doctor reports a PM2 daemon, if brood runs PM2 apps" {
+	mkfifo daemon.in
+	(exec -a "PM2 v7.0.4: God Daemon ($T)" bash <> daemon.in 3>&-) &
+	retry_until 20 grep -q God /proc/$!/cmdline
+	brood start --plain --name other sleep 1000
+	run brood doctor --json
+	[[ $output == *'"checks"'* && $output != *pm2-daemon* ]]
+	pm2 start idle.sh
+	run brood doctor --json
+	echo exit > daemon.in
+	[[ $output == *pm2-daemon*"pid $!, "* ]]
+	wait $!
+}
+
+# doctor_with TARGET: runs doctor with /usr/local/bin/pm2 as a link to TARGET
+doctor_with() {
+	unshare -m sh -ec 'mount -t tmpfs none /usr/local/bin; ln -s "$1" /usr/local/bin/pm2; brood doctor --json' - "$1"
+}
+
+@test "doctor reports another pm2 in the default PATH" {
+	need_facility namespaces
+	pm2 start idle.sh
+	mock real 'exit 0'
+	run doctor_with "$T/links/real"
+	[[ $output == *pm2-command*/usr/local/bin/pm2* ]]
+	install -D "$T/links/real" "$T/npm/share/brood/pm2/pm2"
+	for ours in "$T/links/pm2" "$T/npm/share/brood/pm2/pm2"; do
+		run doctor_with "$ours"
+		[[ $output == *'"checks"'* && $output != */usr/local/bin/pm2* ]]
+	done
+}
+
 @test "reloadLogs succeeds without apps, and reopens a file that was moved" {
 	pm2 reloadLogs
 	talker a

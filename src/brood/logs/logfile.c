@@ -65,6 +65,7 @@ struct logfile {
 	unsigned older; /* number of the file that comes next: PATH.1, ... */
 	size_t at; /* the part that is being read */
 	off_t limit; /* of logfile_limit(); 0: none */
+	bool hit_limit;
 	size_t skip; /* wanted lines before the first one */
 	struct reader reader;
 };
@@ -391,12 +392,14 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 	off_t from = f->parts[0].end, first = 0, left = f->limit;
 
 	f->at = 0;
+	f->hit_limit = false;
 	for (size_t i = 0; found < most && first == 0 && (i < f->parts_len || add_older(f)); i++) {
 		struct part *p = &f->parts[i];
 
 		if (*since && strcmp(p->written, since) < 0)
 			break;
 		if (f->limit > 0) {
+			f->hit_limit = p->end > left;
 			if (p->is_compressed)
 				break;
 			p->begin = p->end > left ? p->end - left : 0;
@@ -409,9 +412,16 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 			found += go_back(f, p, first, most - found, &from);
 		f->at = i;
 	}
+	f->hit_limit = f->hit_limit && found < most;
 	f->skip = found > most ? found - most : 0;
 	reader_begin(&f->reader, &f->parts[f->at], from, f->parts[f->at].end);
 	return most == SIZE_MAX ? most : found - f->skip;
+}
+
+bool
+logfile_has_hit_limit(const struct logfile *f)
+{
+	return f->hit_limit;
 }
 
 bool

@@ -26,6 +26,8 @@ void logfile_limit(struct logfile *f, size_t bytes);
  * bound the search, or "". Lines outside may still be offered to the function above. Returns how many
  * wanted lines there are from there on, or SIZE_MAX if `most` is that: then nothing is counted. */
 size_t logfile_rewind(struct logfile *f, size_t most, const char *since, const char *until);
+/* Returns true if the limit ended the last logfile_rewind() before it had enough lines. */
+bool logfile_has_hit_limit(const struct logfile *f);
 /* Goes on to the next wanted line, the first one after logfile_rewind(). Returns false at the end. */
 bool logfile_next(struct logfile *f);
 

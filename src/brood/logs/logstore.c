@@ -191,6 +191,15 @@ logstore_rewind(struct logstore *s, size_t most)
 	return n;
 }
 
+bool
+logstore_has_hit_limit(const struct logstore *s)
+{
+	for (const struct file *f = s->files; f; f = f->next)
+		if (logfile_has_hit_limit(f->log))
+			return true;
+	return false;
+}
+
 /* Returns the file with the oldest line. */
 static struct file *
 next_file(const struct logstore *s)

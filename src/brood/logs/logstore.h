@@ -37,6 +37,8 @@ bool logstore_has_twins(const struct logstore *s);
 /* Goes to the last `most` lines, SIZE_MAX: to the first one. Returns how many there are, but not with
  * SIZE_MAX. */
 size_t logstore_rewind(struct logstore *s, size_t most);
+/* Returns true if the filter's tail_bytes ended that search early in some file. */
+bool logstore_has_hit_limit(const struct logstore *s);
 /* Returns the oldest line that was not taken yet, and its instance; NULL at the end. The line is valid until
  * the call of logstore_take(), which goes on to the next one. */
 const struct logline *logstore_peek(const struct logstore *s, const char **ret_instance);

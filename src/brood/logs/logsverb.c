@@ -29,6 +29,10 @@
 
 #define TRACE_MS 1000 /* a stack trace is written within this time */
 
+/* `pm2 logs` searches this much for a quiet stream: the apps share the first amount, and each line adds the second. */
+#define SEARCH_BYTES      (32 * 1024 * 1024)
+#define SEARCH_LINE_BYTES 2048
+
 struct logs {
 	struct stream st;
 	struct logfilter filter;
@@ -37,6 +41,9 @@ struct logs {
 	uint64_t asked_ms; /* when the masters were asked */
 	size_t most; /* lines to begin with; SIZE_MAX: all since filter.since */
 	int width; /* widest "app.slot" so far, so that columns stay */
+	const char *only; /* "out" or "err" in a section of `pm2 logs`, or else NULL */
+	bool needs_heading; /* before the section's first line */
+	bool hit_limit; /* filter.tail_bytes has cut a section short */
 };
 
 static struct logs *
@@ -48,6 +55,12 @@ logs_of(const struct stream *st)
 /* ---- one line */
 
 static void
+print_heading(const struct term *t, const char *text)
+{
+	printf("%s==> %s <==%s\n", term_on(t->color, TINT_DIM), text, term_off(t->color));
+}
+
+static void
 print_line(void *arg, const char *instance, const struct logline *line)
 {
 	struct logs *l = arg;
@@ -55,6 +68,9 @@ print_line(void *arg, const char *instance, const struct logline *line)
 	char mark = line->is_partial ? '+' : '|'; /* the same marks as in the output of a master */
 	struct str who = {0}, text = {0};
 
+	if (l->needs_heading)
+		print_heading(t, l->filter.hides_out ? "stderr" : "stdout");
+	l->needs_heading = false;
 	if (l->st.names_instance)
 		str_addf(&who, "%s/", instance);
 	str_add_escaped(&who, line->app, strlen(line->app));
@@ -201,6 +217,8 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 
 	if ((app && wanted && strcmp(app, wanted) != 0) || strcmp(row.stream, "copy") == 0)
 		return CLI_OK;
+	if (l->only && *row.stream && strcmp(row.stream, l->only) != 0)
+		return CLI_OK;
 	/* Leaves out a deleted namesake, unless the user asks for that time. */
 	if (!cli->since && !cli->until &&
 	    (s->in.client || saved_get_boot(saved_run_dir(cli), s->in.name) != SAVED_NOT))
@@ -343,6 +361,71 @@ print_history(struct stream *st)
 	if (seeks_more && total > l->most && !st->failed)
 		cli_hint(
 		    st->cli, "(older matches are not shown; use -n with more than %zu)", l->most);
+	return code;
+}
+
+/* ---- one section for each stream of each app */
+
+/* Prints the history as if the user had asked for just this source and stream. */
+static int
+print_section(struct logs *all, struct source *s, bool is_stderr)
+{
+	const struct cli *cli = all->st.cli;
+	struct logs l = *all;
+	int code;
+
+	l.only = is_stderr ? "err" : "out";
+	l.needs_heading = cli->term.live && !cli->raw;
+	l.filter.hides_out = is_stderr;
+	l.filter.hides_err = !is_stderr;
+	l.files = logstore_new(&l.filter);
+	l.st.sources = s;
+	l.st.sources_len = 1;
+	l.st.kept = mem_calloc(all->st.kept_len + 1, sizeof(*l.st.kept));
+	l.st.kept_len = 0;
+	for (size_t i = 0; l.st.kept && i < all->st.kept_len; i++) {
+		const struct record *r = &all->st.kept[i];
+
+		if (r->from == s && wants(&l.st, r->json)) {
+			(void)json_incref(r->json); /* drop_doubles() may release it */
+			l.st.kept[l.st.kept_len++] = *r;
+		}
+	}
+	code = l.files && l.st.kept ? print_history(&l.st)
+	                            : cli_fail(cli, CLI_SYSTEM, "out of memory");
+	all->width = l.width;
+	all->st.failed = l.st.failed;
+	all->hit_limit = all->hit_limit || (l.files && logstore_has_hit_limit(l.files));
+	for (size_t i = 0; i < l.st.kept_len; i++)
+		json_decref(l.st.kept[i].json);
+	mem_free(l.st.kept);
+	logstore_free(l.files);
+	return code;
+}
+
+/* Errors come last, so that they stay on the screen. */
+static int
+print_sections(struct stream *st)
+{
+	struct logs *l = logs_of(st);
+	int code = CLI_OK;
+
+	if (!l->filter.hides_out && !l->filter.hides_err)
+		l->filter.tail_bytes = SEARCH_BYTES / st->sources_len + l->most * SEARCH_LINE_BYTES;
+	for (int is_stderr = 0; is_stderr < 2; is_stderr++) {
+		if (is_stderr ? l->filter.hides_err : l->filter.hides_out)
+			continue;
+		for (size_t i = 0; i < st->sources_len && !st->failed; i++) {
+			int r = print_section(l, &st->sources[i], is_stderr);
+
+			code = code ? code : r;
+		}
+	}
+	if (l->hit_limit && !st->failed)
+		cli_hint(st->cli,
+		    "(searched only the end of a long log; add --err or --out to search all of it)");
+	if (st->cli->follow && st->cli->term.live && !st->cli->raw)
+		print_heading(&st->cli->term, "new lines");
 	return code;
 }
 
@@ -496,8 +579,8 @@ set_pattern(const struct cli *cli, struct logfilter *f)
 	return cli_fail(cli, CLI_USAGE, "--grep \"%s\": %s", cli->pattern, why);
 }
 
-int
-cmd_logs(const struct cli *cli, struct target *t)
+static int
+run_logs(const struct cli *cli, struct target *t, bool by_stream)
 {
 	struct logs l = {
 	    .st =
@@ -509,7 +592,7 @@ cmd_logs(const struct cli *cli, struct target *t)
 	            .find_others = logs_find_ended,
 	            .wants = wants,
 	            .print = print_record,
-	            .print_history = print_history,
+	            .print_history = by_stream ? print_sections : print_history,
 	        },
 	    .asked_ms = clock_wall_ms(),
 	};
@@ -526,7 +609,8 @@ cmd_logs(const struct cli *cli, struct target *t)
 	l.filter.hides_out = cli->err && !cli->out;
 	l.filter.hides_err = cli->out && !cli->err;
 	l.most = cli->since && !cli->has_lines ? SIZE_MAX : (size_t)cli->lines;
-	l.st.lines = logfilter_is_on(&l.filter) && l.most > 0 ? STREAM_ALL : cli->lines;
+	l.st.lines =
+	    (by_stream || logfilter_is_on(&l.filter)) && l.most > 0 ? STREAM_ALL : cli->lines;
 	l.files = logstore_new(&l.filter);
 	code = l.files ? stream_run(&l.st, t) : cli_fail(cli, CLI_SYSTEM, "out of memory");
 	logstore_free(l.files);
@@ -534,4 +618,16 @@ cmd_logs(const struct cli *cli, struct target *t)
 	if (l.filter.has_pattern)
 		regfree(&l.filter.pattern);
 	return code;
+}
+
+int
+cmd_logs(const struct cli *cli, struct target *t)
+{
+	return run_logs(cli, t, false);
+}
+
+int
+logs_run_by_stream(const struct cli *cli, struct target *t)
+{
+	return run_logs(cli, t, true);
 }

@@ -83,6 +83,9 @@ int stream_run(struct stream *st, struct target *targets);
 
 /* logsverb.c: a find_others() that adds the log files of instances that are not running. */
 int logs_find_ended(struct stream *st, const struct target *t);
+/* logsverb.c: like cmd_logs(), but cli->lines counts for each stream of each target, as in `pm2 logs`. Unless
+ * only one stream is wanted, the search is limited to the end of each file. */
+int logs_run_by_stream(const struct cli *cli, struct target *t);
 
 /* Prints a record, as JSON or by st->print(), and notes if nobody reads any more. */
 void stream_print(struct stream *st, const json_t *record);
