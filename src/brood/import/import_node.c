@@ -161,8 +161,8 @@ explain(const struct str *complaint, const char *path, bool yaml, int code, stru
 		    path, path);
 	if (yaml && code == EXIT_NO_YAML)
 		return failure_set(f, CLI_FAILED,
-		    "%s: no YAML parser found (js-yaml is not installed next to the file); convert "
-		    "it to JSON: npx js-yaml %s > ecosystem.json",
+		    "%s: no YAML parser found (js-yaml is not installed); run `npm install -g "
+		    "js-yaml`, or convert it to JSON: npx js-yaml %s > ecosystem.json",
 		    path, path);
 	failure_set(f, CLI_CONFIG, "%s: %s", path,
 	    complaint->len > 0 ? "node could not read it"
