@@ -79,6 +79,14 @@ is_chosen(const struct choice *c, const struct logline *line)
 	       (!*c->until || strcmp(line->time, c->until) <= 0);
 }
 
+/* Every line names its stream. Searching for that word is much faster than parsing an access log. */
+static bool
+may_have_wanted_stream(const struct logfilter *filter, const char *text)
+{
+	return filter->hides_out == filter->hides_err ||
+	       strstr(text, filter->hides_out ? "err" : "out") || strstr(text, "lost");
+}
+
 static bool
 wants(void *arg, char *text, size_t len)
 {
@@ -91,7 +99,8 @@ wants(void *arg, char *text, size_t len)
 		    .slot = -1,
 		    .is_stderr = f->choices[0].is_stderr,
 		    .text = text};
-	else if (!logline_from_file(text, len, &f->line) ||
+	else if (!may_have_wanted_stream(f->filter, text) ||
+	         !logline_from_file(text, len, &f->line) ||
 	         (*f->after && strcmp(f->line.time, f->after) <= 0))
 		return false;
 	for (size_t i = 0; i < f->choices_len && !chosen; i++)

@@ -30,7 +30,7 @@
 #define TRACE_MS 1000 /* a stack trace is written within this time */
 
 /* `pm2 logs` searches this much for a quiet stream: the apps share the first amount, and each line adds the second. */
-#define SEARCH_BYTES      (32 * 1024 * 1024)
+#define SEARCH_BYTES      (16 * 1024 * 1024)
 #define SEARCH_LINE_BYTES 2048
 
 struct logs {
@@ -42,7 +42,7 @@ struct logs {
 	size_t most; /* lines to begin with; SIZE_MAX: all since filter.since */
 	int width; /* widest "app.slot" so far, so that columns stay */
 	const char *only; /* "out" or "err" in a section of `pm2 logs`, or else NULL */
-	bool needs_heading; /* before the section's first line */
+	bool needs_heading; /* before a stream's first line */
 	bool hit_limit; /* filter.tail_bytes has cut a section short */
 };
 
@@ -375,7 +375,6 @@ print_section(struct logs *all, struct source *s, bool is_stderr)
 	int code;
 
 	l.only = is_stderr ? "err" : "out";
-	l.needs_heading = cli->term.live && !cli->raw;
 	l.filter.hides_out = is_stderr;
 	l.filter.hides_err = !is_stderr;
 	l.files = logstore_new(&l.filter);
@@ -394,6 +393,7 @@ print_section(struct logs *all, struct source *s, bool is_stderr)
 	code = l.files && l.st.kept ? print_history(&l.st)
 	                            : cli_fail(cli, CLI_SYSTEM, "out of memory");
 	all->width = l.width;
+	all->needs_heading = l.needs_heading;
 	all->st.failed = l.st.failed;
 	all->hit_limit = all->hit_limit || (l.files && logstore_has_hit_limit(l.files));
 	for (size_t i = 0; i < l.st.kept_len; i++)
@@ -408,6 +408,7 @@ static int
 print_sections(struct stream *st)
 {
 	struct logs *l = logs_of(st);
+	bool has_headings = st->cli->term.live && !st->cli->raw;
 	int code = CLI_OK;
 
 	if (!l->filter.hides_out && !l->filter.hides_err)
@@ -415,16 +416,18 @@ print_sections(struct stream *st)
 	for (int is_stderr = 0; is_stderr < 2; is_stderr++) {
 		if (is_stderr ? l->filter.hides_err : l->filter.hides_out)
 			continue;
+		l->needs_heading = has_headings;
 		for (size_t i = 0; i < st->sources_len && !st->failed; i++) {
 			int r = print_section(l, &st->sources[i], is_stderr);
 
 			code = code ? code : r;
 		}
 	}
+	l->needs_heading = false;
 	if (l->hit_limit && !st->failed)
 		cli_hint(st->cli,
 		    "(searched only the end of a long log; add --err or --out to search all of it)");
-	if (st->cli->follow && st->cli->term.live && !st->cli->raw)
+	if (st->cli->follow && has_headings)
 		print_heading(&st->cli->term, "new lines");
 	return code;
 }
