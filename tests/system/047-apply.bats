@@ -41,13 +41,16 @@ plan() {
 	web=$(pids web) jobs=$(pids jobs)
 
 	run -0 brood apply -c "$CONF"
+	[[ $output == *"nothing to change" && $output != *jobs* ]]
+	run -0 brood apply -v -c "$CONF"
 	[[ $output == *"keep"*"web, jobs, old"*"nothing to change"* ]]
 
 	has_apps 'stop_timeout = 7s' '[app:fresh]' 'command = badworker --no-listen' 'workers = 1'
 	[ "$(plan -c "$CONF")" = "web keep, jobs reload, fresh start, old remove" ]
 	[ "$(app_names)" = "web jobs old" ]
 	run -0 brood apply -c "$CONF"
-	[[ $output == *"reload"*"jobs: stop_timeout"*"start"*"fresh: "*"remove"*"old: "*"keep"*"web"* ]]
+	[[ $output == *"applying changes to jobs (changed: stop_timeout) and fresh; removing old"* ]]
+	[[ ${lines[-1]} == "applied in "* && $output != *"ready after"* ]]
 	[[ $output == *"fresh: 1/1 ready"* ]]
 	[[ $output != *"web: 2/2"* ]]
 	retry_until 20 has_names "web jobs fresh"
@@ -94,7 +97,7 @@ plan() {
 	[[ $output == *"start"*"web: "*"start"*"jobs: "* ]]
 	run -69 brood -i shop ping
 	run -0 brood apply -c shop.conf
-	[[ $output == *"start"*"web: not running"*"web: 2/2 ready"* ]]
+	[[ $output == *"applying changes to web and jobs"*"web: 2/2 ready"* ]]
 	mkdir deep
 	ln -s "$T/shop.conf" deep/link.conf
 	run -0 brood apply -c deep/link.conf
@@ -133,7 +136,7 @@ plan() {
 	has_apps
 	sed -i 's/^command = badworker$/command = badworker --exit-before-ready 3/' "$CONF"
 	run -1 brood apply -c "$CONF"
-	[[ $output == *"web: command"*"exit 3"* ]]
+	[[ $output == *"web (changed: command)"*"exit 3"* ]]
 	[ "$(pids web)" = "$web" ]
 	answers
 	# It has failed, so there is still something to do.
@@ -148,10 +151,10 @@ plan() {
 	retry_until 20 all_ready
 	run -0 ctl stop jobs
 	run -0 brood apply -c "$CONF"
-	[[ $output == *"keep"*"jobs: stopped by an operator"*"nothing to change"* ]]
+	[[ $output == *"nothing to change; keeping jobs (stopped by an operator)"* ]]
 	sed -i 's/--no-listen/--no-listen --say hello/' "$CONF"
 	run -0 brood apply -c "$CONF"
-	[[ $output == *"jobs: command; it remains stopped"* ]]
+	[[ $output == *"leaving jobs stopped (changed: command)"* ]]
 	[ "$(json_of '.apps[1].state' status)" = resting ]
 	run -0 ctl start jobs
 	[ "$(plan -c "$CONF")" = "web keep, jobs keep" ]
@@ -160,7 +163,7 @@ plan() {
 @test "an app with autostart = no waits for start, with all its workers" {
 	has_apps '[app:batch]' 'command = badworker --no-listen' 'workers = 2' 'autostart = no'
 	run -0 brood apply -c "$CONF" 3>&-
-	[[ $output == *"batch: not running; autostart = no leaves it stopped"* ]]
+	[[ $output == *"leaving batch stopped"* ]]
 	[ "$(brood status batch --json | jq -r '.apps[0]|"\(.state) \(.starts)"')" = "resting 0" ]
 	[ "$(plan)" = "web keep, jobs keep, batch keep" ]
 	run -0 brood start batch
@@ -170,7 +173,7 @@ plan() {
 	# An app that is added to a running master waits, too.
 	has_apps '[app:late]' 'command = badworker --no-listen' 'workers = 1' 'autostart = no'
 	run -0 brood apply
-	[[ $output == *"late: not running; autostart = no"*"late: stopped"* ]]
+	[[ $output == *"leaving late stopped"*"late: stopped"* ]]
 	brood shutdown
 }
 
@@ -199,7 +202,7 @@ plan() {
 	[[ $output == *"[app:queue]"* ]]
 	run -64 brood check -c shop.conf brood.conf
 	run -0 brood start shop.conf
-	run -0 brood apply shop.conf
+	run -0 brood apply -v shop.conf
 	[[ $output == *"keep    queue"* ]]
 	run -0 brood delete -i shop
 }

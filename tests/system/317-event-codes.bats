@@ -18,6 +18,11 @@ END
 	WEB=('[app:web]' "command = python3 server.py $PORT" 'workers = 1' 'probe_timeout = 1m')
 }
 
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
 conf() {
 	write_conf < <(printf '%s\n' "$@")
 }
@@ -116,4 +121,51 @@ replayed() {
 	run -1 replayed deploy
 	[[ $output == *"if your script does not move the link back, run"* ]]
 	run -0 replayed rollback
+}
+
+@test "a terminal shows a worker's steps in plain words" {
+	conf '[app:a]' "${IDLE[@]}"
+	start_master
+	run -0 python3 -c 'import pty; pty.spawn(["brood", "reload", "a"])' < /dev/null
+	[[ $output == *" starting"*" ready after "* && $output != *": started"* && $output != *"(time)"* ]]
+}
+
+@test "--json has each warning of a start or deploy once" {
+	local redirects='[.warnings[]? | select(.code == "probe_doubtful" and .app == "web")] | length'
+
+	conf "${WEB[@]}" 'ready = http:/302'
+	brood deploy --json 3>&- | json_holds "$redirects == 1"
+	brood deploy --json > reply
+	json_holds "$redirects == 1" reply
+	python3 "$TESTS_DIR/lib/shapes.py" apply < reply
+	conf "${WEB[@]}" 'ready = http:/200'
+	brood deploy --json | json_holds "($redirects) == 0 and .plan[0].keys == [\"ready\"]"
+	ctl delete
+}
+
+@test "a retried migration shows each traceback once, and its success, also at boot" {
+	local how
+
+	cat > migrate << 'END'
+echo migrating
+echo >> attempts
+n=$(wc -l < attempts)
+[ "$n" -lt 5 ] || exit 0
+echo "12:00:0$n.$n pid $$ Traceback of <object at 0x7f$n>" >&2
+echo "error $((n < 4 ? 2002 : 1045))" >&2
+exit 1
+END
+	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nrestart = on-failure'; do
+		conf '[app:a]' "${IDLE[@]}" "$how" 'restart_delay_max = 100ms'
+		seq 5 > attempts
+		brood deploy 3>&-
+		brood enable
+		ctl shutdown
+		rm attempts
+		run -0 brood start --all 3>&-
+		[ "$(grep -c Traceback <<< "$output")" = 2 ]
+		[ "$(grep -c '| migrating' <<< "$output")" = 3 ]
+		[[ $output == *"error 2002"*"failed again with the same output"*"error 1045"* ]]
+		ctl delete
+	done
 }

@@ -9,6 +9,7 @@
 #include "brood/commands/summary.h"
 #include "brood/commands/tally.h"
 #include "lib/client/member.h"
+#include "lib/format/releasename.h"
 #include "lib/util/words.h"
 
 enum event_role {
@@ -19,6 +20,7 @@ enum event_role {
 	ROLE_WORKER_STEP, /* the same, but a terminal shows it until the next step */
 	ROLE_IN_SUMMARY, /* the outcome or the line about a long wait covers it */
 	ROLE_POSSIBLE_CAUSE, /* harmless if the command succeeds */
+	ROLE_ASSUMPTION, /* the same, if the command has a summary that states it */
 	ROLE_WIDESPREAD, /* usually the same for many workers and apps */
 	ROLE_SLOW_STOP, /* the same, and the worker's exit would overwrite it on a terminal */
 	ROLE_OLD_RELEASE, /* new workers are running the previous release */
@@ -69,6 +71,30 @@ word_abort(const json_t *event, const struct app_tally *app)
 	    text_of(event, "text"));
 }
 
+static json_t *
+word_start(const json_t *event, const struct app_tally *app)
+{
+	(void)event;
+	(void)app;
+	return json_string("starting");
+}
+
+static json_t *
+word_briefly(const json_t *event, const struct app_tally *app)
+{
+	(void)app;
+	return json_copy(json_object_get(event, "summary"));
+}
+
+/* Names the release only if it has a name, because a path would read like part of the command. */
+static json_t *
+word_release_command(const json_t *event, const struct app_tally *app)
+{
+	const char *release = text_of(event, "release");
+
+	return release_name(release) == release ? word_briefly(event, app) : NULL;
+}
+
 static const struct event_rule rules[] = {
     {"config_refused", .role = ROLE_IN_ERROR},
     {"sandbox_denied", .role = ROLE_IN_ERROR},
@@ -90,19 +116,19 @@ static const struct event_rule rules[] = {
     {"rolling_back", .role = ROLE_WORKER_STEP, .reword = word_replacement},
     {"worker_draining", .role = ROLE_WORKER_STEP},
     {"worker_exit", .role = ROLE_WORKER_STEP, .is_failure = true, .is_timed = true},
-    {"worker_starting", .role = ROLE_WORKER_STEP},
+    {"worker_starting", .role = ROLE_WORKER_STEP, .reword = word_start},
     {"worker_stopping", .role = ROLE_WORKER_STEP},
 
     {"dependency_waiting", .role = ROLE_IN_SUMMARY},
     {"queue_rescued", .role = ROLE_IN_SUMMARY},
-    {"release_done", .role = ROLE_IN_SUMMARY, .is_timed = true},
+    {"release_done", .role = ROLE_IN_SUMMARY, .is_timed = true, .reword = word_release_command},
     {"resumed", .role = ROLE_IN_SUMMARY},
     {"rollout_held", .role = ROLE_IN_SUMMARY},
     {"worker_parked", .role = ROLE_IN_SUMMARY},
-    {"worker_ready", .role = ROLE_IN_SUMMARY},
+    {"worker_ready", .role = ROLE_IN_SUMMARY, .reword = word_briefly},
 
     {"left_behind", .role = ROLE_POSSIBLE_CAUSE},
-    {"ready_unsignaled", .role = ROLE_POSSIBLE_CAUSE, .is_timed = true},
+    {"ready_unsignaled", .role = ROLE_ASSUMPTION, .is_timed = true},
     {"report_ignored", .role = ROLE_POSSIBLE_CAUSE},
 
     {"check_skipped", .role = ROLE_WIDESPREAD},
@@ -123,6 +149,7 @@ static const struct event_rule rules[] = {
     {"recovered", .role = ROLE_NEWS, .is_timed = true},
     {"rejection_pending", .role = ROLE_NEWS},
     {"release_failed", .role = ROLE_NEWS, .is_failure = true},
+    {"release_started", .role = ROLE_NEWS, .reword = word_release_command},
     {"restart_delayed", .role = ROLE_NEWS, .is_failure = true},
     {"rollout_back", .role = ROLE_NEWS, .reword = word_rollback},
     {"rollout_failed", .role = ROLE_NEWS, .is_failure = true},
@@ -156,7 +183,7 @@ is_info(const json_t *event)
 enum showing
 event_choose_showing(const struct cli *cli, const json_t *event)
 {
-	static const char *const may_keep_release[] = {"start", "restart", "scale", NULL};
+	static const char *const may_keep_release[] = {"apply", "start", "restart", "scale", NULL};
 	enum event_role role = find_rule(event)->role;
 	bool is_brief = summary_is_brief(cli), is_live = cli->term.live;
 
@@ -173,6 +200,8 @@ event_choose_showing(const struct cli *cli, const json_t *event)
 	case ROLE_IN_SUMMARY:
 		return is_brief && !is_live ? SHOW_NEVER : SHOW_NOW;
 	case ROLE_POSSIBLE_CAUSE:
+		return SHOW_ON_FAILURE;
+	case ROLE_ASSUMPTION:
 		return is_brief ? SHOW_ON_FAILURE : SHOW_NOW;
 	case ROLE_WIDESPREAD:
 		return is_brief ? SHOW_AT_END : SHOW_NOW;

@@ -27,6 +27,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/probeverb.c \
 	src/brood/commands/progress.c \
 	src/brood/commands/progress.h \
+	src/brood/commands/repeats.c \
+	src/brood/commands/repeats.h \
 	src/brood/commands/show.c \
 	src/brood/commands/stackverb.c \
 	src/brood/commands/stopall.c \

@@ -32,6 +32,8 @@ void progress_drop_repeated(const struct progress *p, struct str *words);
 /* Shows the warnings and failures that were held back, except those that error names. Call this
  * before printing the outcome; error is its message, or "" on success. NULL p is fine. */
 void progress_finish(struct progress *p, const char *error);
+/* Adds the array "warnings" to a document for --json, if there were any. NULL p is fine. */
+void progress_add_warnings(const struct progress *p, json_t *document);
 /* Call this before each wait for an event; arg is a struct progress, or NULL. If no event has come for a while, it
  * prints once what the operation waits for. Returns after how many milliseconds to call it again, or -1. */
 int progress_idle(void *arg);

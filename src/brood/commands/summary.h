@@ -12,10 +12,11 @@ struct cli;
 struct client;
 struct str;
 
-/* Returns true if the command reports outcomes instead of events: start, deploy, reload, restart,
- * rollback or scale, without --verbose or --dry-run. */
+/* Returns true if the command reports outcomes instead of events: start, deploy, apply, reload,
+ * restart, rollback or scale, without --verbose or --dry-run. */
 bool summary_is_brief(const struct cli *cli);
-/* Appends "deploying release 42 to web and api". release is a directory, or "" if unknown. */
+/* Appends "deploying release 42 to web (changed: env) and api".
+ * release is a directory, or "" if unknown. */
 void summary_add_plan(
     struct str *out, const struct cli *cli, const json_t *plan, const char *release);
 /* Prints "web: 4/4 ready (312 ms)" for each app in the array, and the total time if there is a plan

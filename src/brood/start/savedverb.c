@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/client/oldmaster.h"
 #include "lib/util/clock.h"
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
@@ -493,8 +494,7 @@ is_retried(const json_t *app)
 		return strcmp(text_of(app, "down"), "retrying") == 0;
 	/* In masters before 0.4.0, only the reason shows that a script is pausing between runs. */
 	return number_of(app, "crashes") > 0 && !*text_of(app, "next_run") &&
-	       word_is(text_of(slot, "state"), states) &&
-	       !strstr(text_of(slot, "reason"), ": exit 0");
+	       word_is(text_of(slot, "state"), states) && !oldmaster_is_between_runs(slot);
 }
 
 /* Returns true if no worker of t's instance is ready, and its master is retrying an unscheduled app. */
