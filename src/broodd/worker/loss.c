@@ -16,13 +16,14 @@ static const char *const warnings[LOSS_CAUSE_MAX] = {
                     "worker that reads its messages and has a free descriptor",
     [LOSS_QUEUE_FULL] = "for a worker that is reading too slowly; send less, or raise message_max "
                         "to enlarge its queue",
-    [LOSS_UNREADABLE] = "that the worker cannot parse, such as one with \\u0000, half an emoji or a "
-                        "huge number; if it uses libbrood, update that to 0.8.0 or later",
+    [LOSS_UNREADABLE] =
+        "that the worker cannot parse, such as one with \\u0000, half an emoji or a "
+        "huge number; if it uses libbrood, update that to 0.8.0 or later",
 };
 
 static void
-warn_once(unsigned *logged, unsigned bit, const struct proc *p, const char *before, const char *text,
-    const char *after)
+warn_once(unsigned *logged, unsigned bit, const struct proc *p, const char *before,
+    const char *text, const char *after)
 {
 	const struct log_who who = {
 	    .app = p->app, .slot = (int)p->slot, .pid = p->pid, .generation = p->generation};
