@@ -73,7 +73,8 @@ SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat":
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
 FINDINGS = List({
     "kind": one_of("not_ready failed_run failed_migration few_descriptors stalled crashes_often http_errors "
-                   "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check"),
+                   "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check "
+                   "failed_check"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
 CLIENTS = {"connected": COUNT, "queued?": COUNT, "queued_ms?": COUNT, "unanswered?": COUNT, "unanswered_ms?": COUNT}
@@ -119,7 +120,7 @@ APP = {
                             "with_other_apps?": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
-    "check_skipped?": TEXT,
+    "check_skipped?": TEXT, "check_failed?": {"status": INT}, "stopped_for_check?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),
 }
 STATUS = {
