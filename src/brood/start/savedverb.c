@@ -632,12 +632,13 @@ forget(const struct cli *cli, const char *name, const struct saved *saved)
 }
 
 static void
-print_deleted(const char *name)
+print_deleted(const struct saved *s, const char *name)
 {
 	char *log = logplace_own_file(name);
 	struct stat st;
 
-	printf("%s: deleted", name);
+	project_print_name(s, name);
+	printf(": deleted");
 	if (log && stat(log, &st) == 0 && st.st_size > 0) {
 		printf("; its log is kept: ");
 		term_put(stdout, log);
@@ -661,10 +662,11 @@ delete_instance(const struct cli *cli, struct target *t, const char *name, const
 		return code;
 	logplace_note_deletion(name);
 	if (!cli->json) {
-		print_deleted(name);
+		print_deleted(s, name);
 		if (s && s->enabled)
 			cli_hint(cli,
-			    "If you start %s again, run `brood enable` to start it at boot.", name);
+			    "If you start %s again, run `brood enable` to start it at boot.",
+			    project_is_unnamed(s) ? "the project" : name);
 	} else if (!t->instance.client) {
 		doc = json_pack("{s:s}", "message", "deleted");
 		(void)cli_print_json(cli, doc, false);
