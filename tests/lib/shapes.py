@@ -120,7 +120,7 @@ APP = {
                             "with_other_apps?": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
-    "check_skipped?": TEXT, "check_failed?": {"status": INT}, "stopped_for_check?": BOOL,
+    "check_skipped?": TEXT, "check_failed?": {"status": COUNT}, "stopped_for_check?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),
 }
 STATUS = {
