@@ -122,7 +122,9 @@ prefork_has_workers(const struct worker *w)
 	const struct launch *la = w->generation->launch;
 	struct stat st;
 
-	return worker_serves(w) && la->listeners_len > 0 &&
-	       fstat(listener_fd(la->listeners[0], worker_home(w), w->seat), &st) == 0 &&
-	       has_workers_on(w->pid, st.st_ino, la->runtimes.server != NULL);
+	for (size_t i = 0; worker_serves(w) && i < la->listeners_len; i++)
+		if (fstat(listener_fd(la->listeners[i], worker_home(w), w->seat), &st) == 0 &&
+		    has_workers_on(w->pid, st.st_ino, la->runtimes.server != NULL))
+			return true;
+	return false;
 }

@@ -20,7 +20,7 @@ bool prefork_is_possible(struct loop *l, const struct worker *w);
  * to *reaped a number that grows with each child that it reaps. */
 pid_t prefork_find_eldest(const struct worker *w, pid_t pid, uint64_t *reaped);
 
-/* Returns true if w serves, and one of its processes leaves the app's first socket to two or more children.
+/* Returns true if w serves, and one of its processes leaves a listening socket to two or more children.
  * This is a sample of /proc, and can be wrong either way, so use it only for advice. */
 bool prefork_has_workers(const struct worker *w);
 
