@@ -2,13 +2,16 @@
 # app's name is web, its answers have X-Worker, and /io?ms=N waits.
 #
 #	server_life NAME WORKERS [STALE]	the whole of it: the functions below, in their order
-#	server_serves		each slot serves
+#	prefork_life NAME [STALE]	the same for one copy with two workers of its own, without the kill
+#	server_serves [N]	each slot serves, or N processes do
 #	server_reloads [STALE]	twice, under new and keep-alive clients: nothing fails, what is under
 #				way is finished, nobody is ended by force. STALE is for servers that close
 #				idle connections without a word: how many in a hundred requests of
 #				keep-alive clients may have met that and must be asked again (default 0).
 #	server_survives_a_kill	of slot 0: neither new connections nor the request in slot 1 fail
 #	server_stops		in order
+#
+# COPIES=N overrides `workers` in the recipe.
 
 load ../lib/recipe
 
@@ -20,10 +23,19 @@ server_life() {
 	server_stops
 }
 
+prefork_life() {
+	server_start "$1" 2
+	app_is .workers 1
+	server_serves 2
+	server_reloads "${2:-0}"
+	server_stops
+}
+
 # Like recipe_start, but a worker that waits for the CPU keeps its connections.
 server_start() {
 	recipe_enter "$1"
 	sed -i '/^\[app:web]/a stall_after = 10s' "$CONF"
+	[ -z "${COPIES:-}" ] || sed -i "s/^workers = .*/workers = $COPIES/" "$CONF"
 	export LISTEN=127.0.0.1:$PORT WORKERS=$2
 	start_master
 }
@@ -32,7 +44,7 @@ server_start() {
 server_serves() {
 	local answers
 
-	retry_until 60 server_all_answer_or_one_fails
+	retry_until 60 server_all_answer_or_one_fails "${1:-$(app .workers)}"
 	[ "$(grep -c '^200 [1-9]' <<< "$answers")" = 40 ]
 }
 
@@ -41,7 +53,7 @@ server_all_answer_or_one_fails() {
 	answers=$(curl -sS --max-time 60 -H 'Connection: close' -o /dev/null \
 		-w '%{http_code} %header{x-worker}\n' "http://127.0.0.1:$PORT/?[1-40]")
 	[ "$(grep -c '^200 [1-9]' <<< "$answers")" != 40 ] ||
-		[ "$(sort -u <<< "$answers" | wc -l)" = "$(app .workers)" ]
+		[ "$(sort -u <<< "$answers" | wc -l)" = "$1" ]
 }
 
 # server_ask OPTION...: a request that takes a while, in the background; its pid is in ASKED
@@ -105,5 +117,5 @@ server_survives_a_kill() {
 server_stops() {
 	stop_master 60
 	[ "$MASTER_EXIT" = 0 ]
-	run ! logged 'aborting it'
+	run ! logged 'aborting it|child processes on its socket'
 }

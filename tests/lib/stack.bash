@@ -10,7 +10,7 @@
 #	add_title		adds the column "title", and code that sets it to "new"
 #	add_bad_migration	adds a migration that runs $BAD_SQL
 # It also sets STEP, the app that migrates; TABLE, which has the notes; and MIGRATED, a line that the
-# deploy shows when it adds the column.
+# deploy shows when it adds the column. WEB_WORKERS is the value of `workers` for the site.
 
 # shellcheck disable=SC2034 # the test files use it
 BAD_SQL='ALTER TABLE no_such_table ADD x int'
@@ -114,7 +114,7 @@ stack_runs() {
 
 	pids=$(as_user brood status --json |
 		jq -r '.apps[] | select(.name == "web" or .name == "worker") | .slots[].worker.pid')
-	[ "$(wc -w <<< "$pids")" = 3 ]
+	[ "$(wc -w <<< "$pids")" = $((WEB_WORKERS + 1)) ]
 	for pid in $pids; do
 		[ "$(as_user readlink "/proc/$pid/cwd")" = "$DIR/releases/$1" ]
 	done

@@ -9,9 +9,14 @@ setup() {
 	export PYTHONDONTWRITEBYTECODE=1 PORT
 }
 
-@test "gunicorn: serves, is reloaded and killed, and no request fails" {
+@test "gunicorn: its own workers serve, and no request fails in a reload" {
 	need gunicorn
-	server_life gunicorn 2
+	prefork_life gunicorn
+}
+
+@test "gunicorn: two copies are reloaded and killed, and no request fails" {
+	need gunicorn
+	COPIES=2 server_life gunicorn 1
 }
 
 @test "gunicorn: a release that cannot be imported replaces nobody" {
@@ -27,7 +32,10 @@ setup() {
 	run -1 ctl reload web
 	[[ $output == *nothing_of_that_name* ]]
 	[ "$(app '.slots[].worker.pid')" = "$pids" ]
-	server_serves
+	# Thanks to --preload, the successor of this worker does not load the refused file.
+	kill -KILL "$(pgrep -o -P "$pids")"
+	retry_until 60 log_count_is 'Booting worker' 3
+	server_serves 2
 }
 
 # It closes idle connections without a word when it leaves.

@@ -10,13 +10,24 @@ setup() {
 }
 
 # It closes idle connections without a word when it leaves.
-@test "puma: serves, is reloaded and killed, and no request fails" {
+@test "puma: its own workers serve, and no request fails in a reload" {
 	need puma
-	server_life puma 2 5
+	prefork_life puma 5
 	run ! logged 'killed by SIGTERM'
 }
 
-@test "unicorn: serves, is reloaded and killed, and no request fails" {
+@test "puma: two copies in single mode are reloaded and killed, and no request fails" {
+	need puma
+	COPIES=2 server_life puma 0 5
+	run ! logged 'killed by SIGTERM'
+}
+
+@test "unicorn: its own workers serve, and no request fails in a reload" {
 	need unicorn
-	server_life unicorn 2
+	prefork_life unicorn
+}
+
+@test "unicorn: two copies are reloaded and killed, and no request fails" {
+	need unicorn
+	COPIES=2 server_life unicorn 1
 }

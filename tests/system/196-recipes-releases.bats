@@ -91,7 +91,7 @@ enqueue_sidekiq() {
 	[[ $(get /) == "new pid "* ]]
 	echo "import nothing_of_that_name" > app.py
 	reload_fails nothing_of_that_name
-	server_serves
+	server_serves 2
 	server_stops
 }
 

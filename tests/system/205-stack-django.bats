@@ -4,7 +4,7 @@ load ../lib/common
 load ../lib/stack
 
 # shellcheck disable=SC2034 # for lib/stack.bash
-STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
+WEB_WORKERS=1 STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
 
 setup() {
 	common_setup

@@ -5,7 +5,7 @@ load ../lib/recipe_node
 load ../lib/stack
 
 # shellcheck disable=SC2034 # for lib/stack.bash
-STEP=migrate TABLE=notes MIGRATED="migrate | Batch 2 run: 1 migrations"
+WEB_WORKERS=2 STEP=migrate TABLE=notes MIGRATED="migrate | Batch 2 run: 1 migrations"
 
 setup_file() {
 	node_packages express-knex/app

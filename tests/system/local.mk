@@ -165,6 +165,7 @@ long_plain_system_tests = \
 	tests/system/111-recipe-asyncio.bats \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
+	tests/system/207-own-workers.bats \
 	tests/system/049-node-primary.bats
 sanitized_system_tests = $(short_system_tests) $(long_system_tests)
 # The tag marks a test that skips some or all of its checks under sanitizers.
