@@ -186,6 +186,7 @@ EVENT = {
     "generation?": COUNT, "release?": TEXT, "instance?": TEXT, "cause?": CAUSE,
     "ready_by?": one_of("notify channel fd listening time accept http exec"),
 }
+WARNINGS = List({**EVENT, "summary": TEXT, "failure?": TEXT})
 
 SHAPES = {
     "status": STATUS,
@@ -208,8 +209,8 @@ SHAPES = {
                                                  "is_over?": BOOL})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
-    "message": {"message": TEXT, "running?": BOOL},
-    "apply": {"message": TEXT, "plan": PLAN},
+    "message": {"message": TEXT, "running?": BOOL, "warnings?": WARNINGS},
+    "apply": {"message": TEXT, "plan": PLAN, "warnings?": WARNINGS},
     "plan": {"plan": PLAN},
     "accepted": {"accepted": BOOL},
     "delivered": {"delivered": COUNT},
@@ -224,7 +225,7 @@ SHAPES = {
                                "found": TEXT, "cost": maybe(TEXT), "remedy": maybe(TEXT)}),
                "summary": {"ok": COUNT, "limited": COUNT, "missing": COUNT, "essential": COUNT}},
     "version": {"brood": TEXT, "build": TEXT, "master?": HELLO},
-    "start": {"ready": BOOL, "pid": COUNT, "name": TEXT},
+    "start": {"ready": BOOL, "pid": COUNT, "name": TEXT, "warnings?": WARNINGS},
     "check": {"ok": BOOL, "exit?": COUNT, "messages": List(TEXT)},
     "config": {"text": TEXT},
     "config_error": {"ok": BOOL, "exit": COUNT, "messages": List(TEXT),

@@ -96,6 +96,10 @@ replayed() {
 	conf "${WEB[@]}" 'probe = http:/302'
 	run -0 replayed reload web
 	[[ $output == *redirect* && ${lines[-1]} == "web: "?/?" ready ("* ]]
+	# Without an old worker, nothing refuses this release.
+	conf "${WEB[@]}" 'probe = http:/500' 'mode = single' 'probe_interval = 1h'
+	run -0 replayed reload web
+	[[ $output != *"check passed"* ]]
 }
 
 @test "events keep their codes across an upgrade" {
@@ -155,7 +159,7 @@ echo "12:00:0$n.$n pid $$ Traceback of <object at 0x7f$n>" >&2
 echo "error $((n < 4 ? 2002 : 1045))" >&2
 exit 1
 END
-	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nrestart = on-failure'; do
+	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nworkers = 1\nrestart = on-failure'; do
 		conf '[app:a]' "${IDLE[@]}" "$how" 'restart_delay_max = 100ms'
 		seq 5 > attempts
 		brood deploy 3>&-
