@@ -159,7 +159,7 @@ echo "12:00:0$n.$n pid $$ Traceback of <object at 0x7f$n>" >&2
 echo "error $((n < 4 ? 2002 : 1045))" >&2
 exit 1
 END
-	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nworkers = 1\nrestart = on-failure'; do
+	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nworkers = 1\nrestart = never'; do
 		conf '[app:a]' "${IDLE[@]}" "$how" 'restart_delay_max = 100ms'
 		seq 5 > attempts
 		brood deploy 3>&-
