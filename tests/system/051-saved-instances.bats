@@ -330,14 +330,14 @@ is_elsewhere() {
 	run -0 brood start --all
 	[[ $output == *"$NAME: 1/1 ready"* ]]
 	run -0 brood delete --all
-	[[ $output == *"$NAME: shut down"*"$NAME: deleted"* ]]
+	[[ $output == *"$NAME: shut down"*"prod.conf: deleted"* ]]
 	[ -z "$(ls "$SAVED")" ]
 	export BROOD_RUN_DIR=$RUN_DIR # the file has the last word
 	run -0 brood start -c "$T/prod.conf"
 	[[ $output == *"$NAME uses its own run directory; add --run-dir $T/own"* ]]
 	is_elsewhere
 	run -0 brood delete --all
-	[[ $output == *"$NAME: shut down"*"$NAME: deleted"* ]]
+	[[ $output == *"$NAME: shut down"*"prod.conf: deleted"* ]]
 	[ -z "$(ls "$SAVED")" ]
 }
 

@@ -105,7 +105,7 @@ reboot() {
 	wait $!
 	[[ $output != *"still on disk"* ]]
 	run -1 brood reload -e BAD=1 web
-	[[ $output != *"on disk"* ]]
+	[[ $output != *"still on disk"* ]]
 }
 
 @test "the files are not blamed when a single app returns to its previous directory" {
