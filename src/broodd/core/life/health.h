@@ -23,13 +23,9 @@ void health_resume(struct worker *w);
 uint64_t health_deadline_us(const struct worker *w);
 /* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
 bool health_holds_queue(const struct worker *w);
-/* Returns true if the worker was to be replaced only for failing its checks, and has passed one since. */
-bool health_has_recovered(const struct worker *w);
 /* Returns true if the slot is serving, but its checks keep failing. This is only shown. */
 bool health_is_failing(const struct slot *s);
 
-/* Records that the worker has passed the check of `probe`, periodically or at the gate. */
-void health_record_pass(struct worker *w);
 /* The worker's timer `probe` is due. */
 void health_on_due(struct worker *w);
 /* A sample of the worker's queue. */

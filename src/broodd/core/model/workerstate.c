@@ -96,3 +96,20 @@ worker_arm_health(struct worker *w)
 	    !timer_is_armed(&w->probe))
 		timer_arm(&c->timers, &w->probe, c->now_us + conf->probe_interval_ms * 1000);
 }
+
+bool
+worker_is_unhealthy(const struct worker *w)
+{
+	return w->serving.probe_failures >= w->generation->conf->probe_failures;
+}
+
+void
+worker_record_pass(struct worker *w)
+{
+	w->serving.has_passed = w->serving.has_ever_passed = true;
+	w->serving.probe_failures = 0;
+	w->generation->has_passed_check = true;
+	w->slot->failed_checks = 0;
+	if (w->replace_cause != CAUSE_PROBE) /* otherwise, a successor may be starting */
+		w->slot->unhealthy_run = 0;
+}
