@@ -7,6 +7,8 @@ src_broodd_launch_liblaunch_a_SOURCES = \
 	src/broodd/launch/asked.h \
 	src/broodd/launch/binder.c \
 	src/broodd/launch/binder.h \
+	src/broodd/launch/commitid.c \
+	src/broodd/launch/commitid.h \
 	src/broodd/launch/context.c \
 	src/broodd/launch/context.h \
 	src/broodd/launch/dialect.c \

@@ -1,7 +1,5 @@
 # Release selection, the saved instance, and the history.
 src_broodd_libmaster_a_SOURCES += \
-	src/broodd/releases/commitid.c \
-	src/broodd/releases/commitid.h \
 	src/broodd/releases/history.c \
 	src/broodd/releases/history.h \
 	src/broodd/releases/historyfile.c \

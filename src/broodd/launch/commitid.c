@@ -2,7 +2,7 @@
  * commitid: follows gitrepository-layout(5). The files may belong to another user than the master, so
  * it reads only regular files, only a bounded amount, and follows no link to a file.
  */
-#include "broodd/releases/commitid.h"
+#include "broodd/launch/commitid.h"
 
 #include <fcntl.h>
 #include <limits.h>
