@@ -312,6 +312,11 @@ func (w *Worker) acceptFrom(place int) {
 	if err != nil {
 		return
 	}
+	// A connection that was reset in the queue has no peer address, and net/http would panic.
+	if conn.RemoteAddr() == nil {
+		_ = conn.Close()
+		return
+	}
 	if !mine {
 		w.takenOver.Add(1)
 	}
