@@ -13,7 +13,7 @@ struct str;
 /* A list with the history of each slot that has printed something. NULL is the empty list. */
 struct repeats;
 
-/* These two append the lines that are now due to out, each with a newline. */
+/* The next two functions append any lines that should now be shown to out, each with a newline. */
 
 /* Takes the member "output" of a notification, and the line that would show it. */
 void repeats_add_line(

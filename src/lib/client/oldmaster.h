@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* These add the members that an old master omits. They ignore NULL, and a newer master's messages. */
+/* These functions add the members that an old master omits. They ignore NULL, and a newer master's messages. */
 void oldmaster_complete_event(json_t *event);
 void oldmaster_complete_error(json_t *data, const char *message);
 void oldmaster_complete_plan(json_t *plan);
