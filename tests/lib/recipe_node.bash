@@ -75,6 +75,7 @@ node_start() {
 	export LISTEN=127.0.0.1:$PORT WORKERS=$2
 	cd "$DIR" || return 1
 	start_master
+	[[ $(ctl events) != *cluster.isPrimary* ]]
 }
 
 node_load() {
