@@ -2,6 +2,7 @@
 #
 #	PROGRAM-WAY	under brood. PROGRAM is node (node:http), or asyncio, serial or gunicorn (servers.py).
 #			WAY is bare (brood start), listen (brood start -l) or file (brood start -c)
+#			gunicorn is one brood worker with four workers of its own, as the manuals advise
 #	cluster		the Node program under a minimal primary that uses the cluster module
 #	pm2		the Node program in PM2's cluster mode; only if pm2 is in PATH
 #	gunicorn	a WSGI app with gunicorn's default workers
@@ -18,16 +19,17 @@ cp "$here/servers.py" "$here"/node/{http,primary}.cjs "$T"
 cd "$T" || exit 1
 
 start_brood() {
-	local command=(python3 servers.py "$1") options=(-i long -a web -n 4)
+	local command=(python3 servers.py "$1") options=(-i long -a web) copies=4
 
 	[ "$1" != node ] || command=(node http.cjs)
-	[ "$1" != gunicorn ] || command=(gunicorn --bind "127.0.0.1:$PORT" servers:wsgi)
+	[ "$1" != gunicorn ] || copies=1 command=(gunicorn --workers 4 --bind "127.0.0.1:$PORT" servers:wsgi)
+	options+=(-n "$copies")
 	case $2 in
 	bare) brood start "${options[@]}" -- "${command[@]}" ;;
 	listen) brood start "${options[@]}" -l "127.0.0.1:$PORT" -- "${command[@]}" ;;
 	file)
-		printf '[app:web]\ncommand = %s\nworkers = 4\nlisten = 127.0.0.1:%s\n' \
-			"${command[*]}" "$PORT" > long.conf
+		printf '[app:web]\ncommand = %s\nworkers = %s\nlisten = 127.0.0.1:%s\n' \
+			"${command[*]}" "$copies" "$PORT" > long.conf
 		brood start -c long.conf
 		;;
 	esac && MASTER=$(brood -i long pid)
@@ -50,7 +52,7 @@ start_row() {
 	esac > "$T/log" 2>&1 && until_true 60 has_four "$1"
 }
 
-# The processes that serve requests. Under brood, each gunicorn has one child that does.
+# The processes that serve requests.
 workers() {
 	case $1 in
 	gunicorn-*) worker_pids | xargs -r -n 1 pgrep -P ;;

@@ -27,18 +27,18 @@ HERE = Path(__file__).resolve().parent
 WORKERS = int(os.environ.get("WORKERS", 4))
 TIMEOUT_S = 60
 SETTLE_S = 2  # for the master's startup checks
-BROOD = "brood run -n {workers} -- "
-GUNICORN = "gunicorn -b 127.0.0.1:{port} servers:wsgi"
-PUMA = "puma -e production -t 1:1 -b tcp://127.0.0.1:{port}"
+GUNICORN = "gunicorn -w {workers} -b 127.0.0.1:{port} servers:wsgi"
+PUMA = "puma -w {workers} -e production -t 1:1 -b tcp://127.0.0.1:{port}"
 COMMANDS = {
-    "gunicorn, brood": BROOD + GUNICORN,
-    "gunicorn, own master": GUNICORN + " -w {workers}",
-    "Puma, brood": BROOD + PUMA,
-    "Puma, own master": PUMA + " -w {workers}",
-    "Node.js, brood": BROOD + "node http.cjs",
+    "gunicorn, brood": "brood run -n 1 -- " + GUNICORN,
+    "gunicorn, alone": GUNICORN,
+    "Puma, brood": "brood run -n 1 -- " + PUMA,
+    "Puma, alone": PUMA,
+    "Node.js, brood": "brood run -n {workers} -- node http.cjs",
     "Node.js, cluster": "node primary.cjs",
     "Node.js, PM2": "pm2-runtime http.cjs -i {workers}",
 }
+SERVERS = list(dict.fromkeys(name.partition(",")[0] for name in COMMANDS))
 
 
 class Request(NamedTuple):
@@ -147,7 +147,9 @@ async def compare(options: argparse.Namespace) -> None:
     async with contextlib.AsyncExitStack() as stack:
         ports: dict[str, int] = {}
         for name, command in COMMANDS.items():
-            if shutil.which(program := command.removeprefix(BROOD).split()[0]):
+            if name.partition(",")[0] not in options.servers:
+                continue
+            if shutil.which(program := command.rpartition(" -- ")[2].split()[0]):
                 ports[name] = await stack.enter_async_context(run_server(name))
             else:
                 print(f"{name}: skipped, because {program} is not in PATH")
@@ -163,6 +165,7 @@ async def compare(options: argparse.Namespace) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("--servers", nargs="+", choices=SERVERS, default=SERVERS, help="to measure")
     parser.add_argument("--loads", type=int, nargs="+", default=[85], metavar="PERCENT",
                         help="shares of a server's capacity")
     parser.add_argument("--rounds", type=int, default=5, help="per load")
