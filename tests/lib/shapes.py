@@ -55,6 +55,7 @@ WORKER = {
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL,
     "skipped_runs?": COUNT, "timeout_ms?": COUNT, "primary_skipped?": BOOL,
+    "lost_message?": {"age_ms": COUNT, "text": TEXT},
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT, "open_fds?": COUNT, "max_fds?": COUNT,
@@ -93,6 +94,7 @@ DETAILS = {
     "peers?": Map({"connections": COUNT, "connecting?": COUNT, "received_ms_ago?": COUNT,
                    "longest_silence_ms?": COUNT}),
     "primary_skipped?": BOOL,
+    "lost_message?": {"age_ms": COUNT, "text": TEXT},
     "oom_kill?": {"time": TIME, "count": COUNT}, "max_cpu?": {"throttled_ms": COUNT, "uptime_ms": COUNT},
 }
 APP = {

@@ -45,10 +45,27 @@ send_data() {
 
 @test "brood send passes on what Jansson rejects, and refuses what exceeds a limit" {
 	speakers 1
-	ctl send web $'["\\ud83d",\n "\\u0000", 18446744073709551616, 0.1]'
-	retry_until 20 grep -qF '"data":["\ud83d","\u0000",18446744073709551616,0.1]}' "$T/heard.0"
+	ctl send web $'["\\ud83d\\ude00",\n "\\u0000", 18446744073709551616, 0.1]'
+	retry_until 20 grep -qF '"data":["😀","\u0000",18446744073709551616,0.1]}' "$T/heard.0"
 	run -64 ctl send web '[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]'
 	[[ $output == *"15 levels"* ]]
+	# This would raise an exception in every worker of a Ruby app.
+	run -64 ctl send web '"\u0000\ud83d"'
+	[[ $output == *"half an emoji"* ]]
+	stop_master
+}
+
+@test "why shows the latest loss, even if its cause was logged earlier" {
+	speakers 2
+	say 0 '{"brood":"send","to":"web.7","data":1}'
+	send_data '[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]'
+	log_has 'dropped a message.*15 levels'
+	[[ $(ctl why web) == *"15 levels"* ]]
+	say 0 '{"brood":"send","to":"web.7","data":1}'
+	send_data '"end"'
+	retry_until 20 heard 1 '"data":"end"'
+	[[ $(ctl why web) == *"without a recipient"* ]]
+	[ "$(event_count message_dropped)" = 2 ]
 	stop_master
 }
 

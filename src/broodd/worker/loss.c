@@ -3,8 +3,11 @@
  */
 #include "broodd/worker/loss.h"
 
+#include <stdio.h>
+
 #include "broodd/loop/tell.h"
 #include "broodd/worker/process.h"
+#include "lib/util/clock.h"
 
 static const char *const warnings[LOSS_CAUSE_MAX] = {
     [LOSS_TOO_LONG] = "that is too long; raise message_max",
@@ -22,27 +25,29 @@ static const char *const warnings[LOSS_CAUSE_MAX] = {
 };
 
 static void
-warn_once(unsigned *logged, unsigned bit, const struct proc *p, const char *before,
-    const char *text, const char *after)
+warn_once(unsigned *logged, unsigned bit, struct proc *p, const char *before, const char *text,
+    const char *after)
 {
 	const struct log_who who = {
 	    .app = p->app, .slot = (int)p->slot, .pid = p->pid, .generation = p->generation};
 
+	p->report.loss_us = clock_now_us();
+	(void)snprintf(p->report.loss, sizeof(p->report.loss), "dropped a message %s%s%s", before,
+	    text, after);
 	if (*logged & (1U << bit))
 		return;
 	*logged |= 1U << bit;
-	tell(p->loop, LOG_LEVEL_WARN, "message_dropped", &who, "dropped a message %s%s%s", before,
-	    text, after);
+	tell(p->loop, LOG_LEVEL_WARN, "message_dropped", &who, "%s", p->report.loss);
 }
 
 void
-loss_warn(struct loss_log *log, const struct proc *p, enum loss_cause cause)
+loss_warn(struct loss_log *log, struct proc *p, enum loss_cause cause)
 {
 	warn_once(&log->causes, cause, p, "", warnings[cause], "");
 }
 
 void
-loss_warn_of_limit(struct loss_log *log, const struct proc *p, enum payload_status status)
+loss_warn_of_limit(struct loss_log *log, struct proc *p, enum payload_status status)
 {
 	warn_once(&log->limits, status, p, "that ", payload_status_to_string(status),
 	    "; send such data as a string");

@@ -1,5 +1,6 @@
 /*
- * loss: warns about dropped messages, once for each worker and cause.
+ * loss: warns about dropped messages, once for each worker and cause, and records the latest
+ * loss in the worker's report.
  */
 #ifndef BROOD_WORKER_LOSS_H
 #define BROOD_WORKER_LOSS_H
@@ -26,9 +27,9 @@ struct loss_log {
 };
 
 /* Warns that a message from p, or for p, was dropped. */
-void loss_warn(struct loss_log *log, const struct proc *p, enum loss_cause cause);
+void loss_warn(struct loss_log *log, struct proc *p, enum loss_cause cause);
 
 /* Warns that p sent a payload that exceeds a limit. */
-void loss_warn_of_limit(struct loss_log *log, const struct proc *p, enum payload_status status);
+void loss_warn_of_limit(struct loss_log *log, struct proc *p, enum payload_status status);
 
 #endif

@@ -4,6 +4,7 @@
 #include "lib/proto/payload.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/proto/frame.h"
@@ -143,6 +144,50 @@ payload_check(struct payload *p)
 	p->is_unusual = tree == NULL;
 	json_decref(tree);
 	return p->is_unusual && has_long_integer(p) ? PAYLOAD_INTEGER_TOO_LONG : PAYLOAD_OK;
+}
+
+/* Returns the UTF-16 code unit of the escape at text[at], or -1. */
+static long
+read_escape(const char *text, size_t len, size_t at)
+{
+	char hex[5] = "";
+
+	if (at + 6 > len || memcmp(text + at, "\\u", 2) != 0)
+		return -1;
+	memcpy(hex, text + at + 2, 4);
+	return strspn(hex, "0123456789abcdefABCDEF") == 4 ? strtol(hex, NULL, 16) : -1;
+}
+
+/* Returns the offset of the next \u0000 or unpaired surrogate, or len. */
+static size_t
+find_unusual_escape(const char *text, size_t len, size_t at)
+{
+	for (; at < len; at += text[at] == '\\' ? 2 : 1) {
+		long unit = read_escape(text, len, at);
+
+		if ((unit & ~0x3ff) == 0xd800 &&
+		    (read_escape(text, len, at + 6) & ~0x3ff) == 0xdc00)
+			at += 6;
+		else if (unit == 0 || (unit & ~0x7ff) == 0xd800)
+			return at;
+	}
+	return len;
+}
+
+bool
+payload_has_lone_surrogate(const struct payload *p)
+{
+	for (size_t at = 0; (at = find_unusual_escape(p->text, p->len, at)) < p->len; at += 6)
+		if (read_escape(p->text, p->len, at) != 0)
+			return true;
+	return false;
+}
+
+void
+payload_replace_unusual_escapes(char *text, size_t len)
+{
+	for (size_t at = 0; (at = find_unusual_escape(text, len, at)) < len; at += 6)
+		memcpy(text + at + 2, "fffd", 4);
 }
 
 void

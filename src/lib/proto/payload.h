@@ -39,6 +39,12 @@ enum payload_status payload_check(struct payload *p);
 /* Returns a phrase that follows "the message", such as "is not valid JSON". */
 const char *payload_status_to_string(enum payload_status status);
 
+/* Returns true if p has an unpaired surrogate, which the parsers of Ruby and PHP reject. */
+bool payload_has_lone_surrogate(const struct payload *p);
+
+/* Replaces \u0000 and unpaired surrogates in JSON text with U+FFFD. */
+void payload_replace_unusual_escapes(char *text, size_t len);
+
 /* Appends a valid payload without the white space between its tokens, so that it fits on one line. */
 void payload_add(struct str *out, const struct payload *p);
 

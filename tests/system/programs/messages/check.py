@@ -44,7 +44,8 @@ def make_value(depth: int) -> str:
     return "{" + comma.join(f"{rng.choice([*KEYS, make_string()])}: {v}" for v in items) + "}"
 
 
-def send(data: str, target: str = '"app":"web"') -> None:
+def send(data: str, slot: int) -> None:
+    target = f'"app":"web","slot":{slot}'
     request = f'{{"jsonrpc":"2.0","id":1,"method":"send","params":{{{target},"data":{data}}}}}\n'
     with socket.socket(socket.AF_UNIX) as control:
         control.connect(sys.argv[2])
@@ -78,16 +79,23 @@ def check_sender(sender: str) -> None:
     values = [make_value(4) for _ in range(COUNT)] + ["[" * 15 + "]" * 15, '"end"']
     if sender == "brood":
         for value in values:
-            send(value)
+            send(value, 1)
+        compare(1, sender, values)
+        # Only Node.js gets unpaired surrogates from the control socket.
+        values = [value for value in values if r"\ud" not in value.lower()]
+        for slot in (0, 2):
+            for value in values:
+                send(value, slot)
+            compare(slot, sender, values)
     else:
         lines = list(values)
         for value in OVER_LIMITS:
             lines.insert(rng.randrange(COUNT), value)
         Path(f"values.{sender[-1]}").write_text("\n".join(lines), encoding="utf-8")
-        send('"go"', f'"app":"web","slot":{sender[-1]}')
-    for slot in range(3):
-        if sender != f"web.{slot}":
-            compare(slot, sender, values)
+        send('"go"', int(sender[-1]))
+        for slot in range(3):
+            if sender != f"web.{slot}":
+                compare(slot, sender, values)
 
 
 for name in ["web.0", "web.1", "web.2", "brood"]:
