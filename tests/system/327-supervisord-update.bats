@@ -94,6 +94,12 @@ has_variable() {
 	rm -r conf.d && ln -s conf.d conf.d # unreadable even for root
 	run -78 brood apply "$F"
 	[[ $output == *"supervisord.conf:5:"*"cannot read"* ]]
+	printf '[supervisord]\n[include]\nfile=conf.d/*\n' > "$F"
+	run -78 brood apply "$F"
+	[[ $output == *"supervisord.conf:2: files: is missing"* ]]
+	echo 'files=%(ENV_NOT_SET)s../bin/*' >> "$F"
+	run -78 brood apply "$F"
+	[[ $output == *"NOT_SET is not set" ]]
 	[ "$(brood pid a && brood pid b)" = "$pids" ]
 	brood delete "$F"
 	workers_are a=0 b=0
@@ -121,6 +127,27 @@ has_variable() {
 	plans 'start auto' start "$F"
 	plans 'start manual' start "$F" --only manual
 	workers_are auto=1 manual=1
+}
+
+@test "restart replaces a database, and deploy keeps it" {
+	printf '#!/bin/sh\nexec sleep 1000\n' > "$T/bin/redis-server"
+	chmod +x "$T/bin/redis-server"
+	program db command=redis-server
+	brood apply "$F"
+	old=$(brood pid db)
+	brood deploy "$F"
+	[ "$(brood pid db)" = "$old" ]
+	brood restart "$F"
+	ended "$old"
+	workers_are db=1
+}
+
+@test "a failed change says that a restart by name does not apply it" {
+	program a
+	brood apply "$F"
+	program a command=false startsecs=20
+	run -1 brood apply "$F"
+	[[ $output == *'`brood restart a` keeps the old settings'*'`brood stop a`'* ]]
 }
 
 @test "groups and programs are named, replaced and stopped as under supervisord" {

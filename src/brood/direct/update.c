@@ -24,8 +24,9 @@ enum update_action { UPDATE_KEEP, UPDATE_START, UPDATE_RELOAD, UPDATE_REMOVE, UP
 struct update_step {
 	enum update_action action;
 	const char *why;
+	bool has_changed;
 	bool stops; /* before the app gets its new text */
-	bool starts; /* afterward, in spite of autostart=false */
+	bool starts; /* afterward, even a known database or with autostart=false */
 	bool enables; /* at boot */
 };
 
@@ -56,13 +57,16 @@ decide_step(const struct fileapps *fa, const struct fileapp *app)
 	if (fileapps_has_changed(fa, app))
 		return (struct update_step){.action = UPDATE_RELOAD,
 		    .why = should_run ? "changed" : "changed; autostart=false leaves it stopped",
+		    .has_changed = true,
 		    .stops = !should_run && !is_stopped,
 		    .starts = starts};
 	if ((is_stopped || has_failed) && should_run && !is_apply)
 		return (struct update_step){
 		    .action = UPDATE_START, .why = "not running", .starts = starts};
 	if (cli_changes_app(cli) || (!is_stopped && !is_apply && cli->verb->run != cmd_start))
-		return (struct update_step){.action = UPDATE_RELOAD, .why = ""};
+		return (struct update_step){.action = UPDATE_RELOAD,
+		    .why = "",
+		    .starts = !is_stopped && cli->verb->run != cmd_deploy};
 	if (has_failed)
 		return (struct update_step){.action = UPDATE_KEEP, .why = "it has failed"};
 	return (struct update_step){.action = UPDATE_KEEP, .why = is_stopped ? "stopped" : ""};
@@ -188,6 +192,12 @@ replace_app(const struct cli *cli, struct target *t)
 	if (code == CLI_OK)
 		code =
 		    deploy_to_master(cli, t, job->step->starts ? job->name : NULL, job->next_text);
+	/* For a new address, the master advises a restart, which does not read the file. */
+	if (code == CLI_FAILED && job->step->has_changed && !cli->json)
+		cli_hint(cli,
+		    "`brood restart %s` keeps the old settings; if you changed its address, "
+		    "run `brood stop %s` and repeat this command",
+		    job->name, job->name);
 	return code;
 }
 

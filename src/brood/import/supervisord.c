@@ -241,8 +241,11 @@ read_includes(struct sup *s, struct err *e)
 	s->section = include;
 	s->at = (struct about){.file = include->file, .line = include->line};
 	s->x = (struct expansions){.section = include, .program = "", .group = ""};
+	if (!sup_option(s, "files"))
+		(void)sup_reject(s, "files", "is missing from [include]");
 	(void)sup_get_literal(s, "files", &files);
-	rest = files.data;
+	/* Without its variable, a pattern would match unrelated files. */
+	rest = s->im->is_update && draft_has_note(&s->im->draft, NULL, "files") ? NULL : files.data;
 	while (r == 0 && rest && (one = strsep(&rest, " \t\r\n"))) {
 		char *pattern = *one ? import_path(include->here, one) : NULL;
 		struct words names = {0};
