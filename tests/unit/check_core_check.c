@@ -306,7 +306,7 @@ static const struct {
     {404, 404, false, 10},
     {200, 404, true, 10},
     {200, 429, false, 10},
-    {400, 400, false, 86400},
+    {400, 400, false, 90},
     {200, 400, true, 10},
 };
 
@@ -324,6 +324,48 @@ START_TEST(a_rejected_check_counts_only_if_the_release_has_passed_it)
 	ck_assert_int_eq(worker(2)->serving.skip_reason[0] == '\0', first_results[_i].counts);
 	ck_assert_uint_eq(worker(2)->probe.due_us, now + first_results[_i].next_s * SEC);
 	ck_assert(!worker(2)->serving.was_skipped); /* that would move the check to a UNIX socket */
+}
+END_TEST
+
+START_TEST(a_pass_in_an_earlier_release_proves_the_same_path)
+{
+	roll_out(STEERED, "tcp:*:80");
+	later(10 * SEC);
+	report(OLD, PROBE_HEALTH, 200);
+	conf.probe_path = (char *)(_i ? "/up" : "/other");
+	(void)keep_responding(404, 500);
+	later(10 * SEC);
+	report(NEW, PROBE_HEALTH, 404);
+	ck_assert_uint_eq(worker(NEW)->serving.probe_failures, (unsigned)_i);
+}
+END_TEST
+
+START_TEST(after_a_boot_a_rejected_check_replaces_five_workers)
+{
+	conf.probe_failures = 1;
+	core_set_exit_when(core, EXIT_WHEN_NEVER);
+	core_set_boot(core, BOOT_UNMANAGED);
+	configure_as(target(STEERED, 1), 0, 1);
+	for (worker_id id = 1; id <= 6; id++) {
+		spawned(id);
+		listens(id, "tcp:*:80");
+		later(10 * SEC);
+		report(id, PROBE_HEALTH, 404);
+		ck_assert_int_eq(worker(id + 1) != NULL, id <= 5);
+	}
+}
+END_TEST
+
+START_TEST(a_worker_is_checked_while_its_replacement_for_a_limit_starts)
+{
+	conf.max_lifetime_ms = 5000;
+	configure_as(target(STEERED, 1), 0, 1);
+	spawned(OLD);
+	listens(OLD, "tcp:*:80");
+	for (int i = 0; i < 10; i++)
+		later(SEC);
+	ck_assert_int_eq(worker(OLD)->replace_cause, CAUSE_LIMIT);
+	ck_assert(worker(OLD)->serving.is_checking);
 }
 END_TEST
 
@@ -453,6 +495,9 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_server_that_never_spoke_http_is_rarely_checked);
 	tcase_add_test(tc, a_check_that_nobody_accepts_ends_the_last_pass);
 	tcase_add_test(tc, a_timeout_is_only_shown);
+	tcase_add_loop_test(tc, a_pass_in_an_earlier_release_proves_the_same_path, 0, 2);
+	tcase_add_test(tc, after_a_boot_a_rejected_check_replaces_five_workers);
+	tcase_add_test(tc, a_worker_is_checked_while_its_replacement_for_a_limit_starts);
 	tcase_add_test(tc, a_failing_check_is_shown_until_one_passes);
 	tcase_add_test(tc, an_unknown_result_of_the_old_worker_excuses_nobody);
 	tcase_add_loop_test(tc, a_lenient_readiness_check_compares_a_503, 0, 4);

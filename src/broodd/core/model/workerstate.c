@@ -3,7 +3,10 @@
  */
 #include "broodd/core/model/workerstate.h"
 
+#include <string.h>
+
 #include "broodd/core/model/cluster.h"
+#include "lib/util/fnv.h"
 
 bool
 worker_serves(const struct worker *w)
@@ -103,12 +106,27 @@ worker_is_unhealthy(const struct worker *w)
 	return w->serving.probe_failures >= w->generation->conf->probe_failures;
 }
 
+/* The result is short enough for a snapshot's JSON numbers. */
+static uint64_t
+hash_probe_path(const struct worker *w)
+{
+	const char *path = w->generation->conf->probe_path;
+
+	return path ? (uint32_t)fnv_add(FNV_BEGIN, path, strlen(path)) : 0;
+}
+
+bool
+worker_has_proven_check(const struct worker *w)
+{
+	return w->app->passed_path == hash_probe_path(w);
+}
+
 void
 worker_record_pass(struct worker *w)
 {
 	w->serving.has_passed = w->serving.has_ever_passed = true;
 	w->serving.probe_failures = 0;
-	w->generation->has_passed_check = true;
+	w->app->passed_path = hash_probe_path(w);
 	w->slot->failed_checks = 0;
 	if (w->replace_cause != CAUSE_PROBE) /* otherwise, a successor may be starting */
 		w->slot->unhealthy_run = 0;
