@@ -351,7 +351,8 @@ START_TEST(after_a_boot_a_rejected_check_replaces_five_workers)
 		listens(id, "tcp:*:80");
 		later(10 * SEC);
 		report(id, PROBE_HEALTH, 404);
-		ck_assert_int_eq(worker(id + 1) != NULL, id <= 5);
+		ck_assert_int_eq(worker(id)->replace_cause == CAUSE_PROBE, id <= 5);
+		later(SEC);
 	}
 }
 END_TEST
