@@ -38,12 +38,14 @@ static size_t
 volatile_len(const char *text, json_int_t pid)
 {
 	size_t digits = strspn(text, DIGITS), decimal = strspn(text, DIGITS ".");
+	/* In s, ms, us or ns. The 14 digits that name a Knex or Rails migration are none of these. */
+	bool is_unix_time = digits >= UNIX_TIME_DIGITS && (digits - UNIX_TIME_DIGITS) % 3 == 0;
 
 	if (word_begins(text, "0x"))
 		return strspn(text, DIGITS "xabcdefABCDEF");
 	if (digits == 2 && strspn(text, DIGITS ":_") >= strlen("12:00:00") && text[2] == text[5])
 		return strspn(text, DIGITS ":_.,");
-	if (digits >= UNIX_TIME_DIGITS || text[decimal] == 's' || word_begins(text + decimal, "ms"))
+	if (is_unix_time || text[decimal] == 's' || word_begins(text + decimal, "ms"))
 		return decimal;
 	return strtoll(text, NULL, 10) == pid ? digits : 0;
 }
