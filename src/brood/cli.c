@@ -641,6 +641,8 @@ json_error(const struct cli *cli, int code, const char *text, const struct failu
 		    json_shown(str_text(&f->last_output)));
 	if (f && f->apps)
 		(void)json_object_set(json_object_get(e, "error"), "apps", f->apps);
+	if (f && f->warnings)
+		(void)json_object_set(json_object_get(e, "error"), "warnings", f->warnings);
 	(void)cli_print_json(cli, e, false);
 	json_decref(e);
 }

@@ -201,6 +201,14 @@ traffic() {
 	ctl events --json | grep -q '"errors_rose"'
 }
 
+@test "after a deploy of several apps, the warning about 5xx advises rolling back all of them" {
+	web "min_uptime = 2s" "[app:jobs]" "command = sleep 1000" "workers = 1" "listen = none" "ready = delay:100ms"
+	traffic
+	echo 500 > "$T/status"
+	run -0 ctl deploy
+	[[ $output == *"warning: "*" were 5xx"*"\`brood rollback\`"* ]]
+}
+
 @test "a probation that answers 5xx fails, even if the master is killed in between" {
 	web "probation = 1h" "orphans = keep"
 	traffic

@@ -81,7 +81,7 @@ reboot() {
 	done
 	touch web/unknown-schema
 	run -1 brood deploy
-	[[ $output == *"still on disk"* && $output != *abcdef* ]]
+	[[ $output == *"still on disk: if it caused the failure"* && $output != *abcdef* ]]
 	echo abcdef1 > .git/HEAD
 	run -1 brood deploy
 	[[ $output == *"git checkout abcdef2 -- "* && $output != *"still on disk"* ]]
@@ -92,6 +92,16 @@ reboot() {
 	echo 'exit 1' > web/app
 	run -1 brood deploy
 	[[ $output == *"still on disk"* && $output != *migration* ]]
+}
+
+@test "a refused rollback of several apps names the commit, and not the healthy apps" {
+	{ app web && app api; } > brood.conf
+	for version in 1 2; do
+		write_code . $version
+		brood deploy
+	done
+	run -1 brood rollback
+	[[ $output == *"commit abcdef1 served before abcdef2"* && $output != *generation* ]]
 }
 
 @test "the files are not blamed for a mistyped name, a bad variable or a canceled reload" {

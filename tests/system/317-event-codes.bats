@@ -147,6 +147,21 @@ replayed() {
 	ctl delete
 }
 
+@test "--json has the warnings of a start or deploy that fails" {
+	local warned='any(.error.warnings[]; .code == "probe_doubtful" and .app == "web")'
+
+	conf "${WEB[@]}" 'ready = http:/302' '[app:b]' "${IDLE[@]}" 'after = web' 'release = false'
+	run -1 --separate-stderr brood deploy --json 3>&-
+	json_holds "$warned" <<< "$output"
+	python3 "$TESTS_DIR/lib/shapes.py" error <<< "$output"
+	conf "${WEB[@]}" 'ready = http:/302'
+	brood deploy 3>&-
+	conf "${WEB[@]}" 'ready = http:/302' '[app:b]' "${JOB[@]/delay:100ms/fd:3}" 'after = web' 'command = false' 'restart = never'
+	run -1 --separate-stderr brood deploy --json
+	json_holds "$warned" <<< "$output"
+	ctl delete
+}
+
 @test "a retried migration shows each traceback once, and its success, also at boot" {
 	local how
 
@@ -155,8 +170,8 @@ echo migrating
 echo >> attempts
 n=$(wc -l < attempts)
 [ "$n" -lt 5 ] || exit 0
-echo "12:00:0$n.$n pid $$ Traceback of <object at 0x7f$n>" >&2
-echo "error $((n < 4 ? 2002 : 1045))" >&2
+echo "12:00:0$n.$n 170000000$n pid $$ Traceback of <object at 0x7f$n>" >&2
+echo "error $((n < 4 ? 2002 : 1045)) in $((n < 3 ? 20250101120000 : 20260101120000))_users.js" >&2
 exit 1
 END
 	for how in 'release = sh migrate' $'after = b\n[app:b]\ncommand = sh migrate\nlisten = none\nworkers = 1\nrestart = never'; do
@@ -167,8 +182,8 @@ END
 		ctl shutdown
 		rm attempts
 		run -0 brood start --all 3>&-
-		[ "$(grep -c Traceback <<< "$output")" = 2 ]
-		[ "$(grep -c '| migrating' <<< "$output")" = 3 ]
+		[ "$(grep -c Traceback <<< "$output")" = 3 ]
+		[ "$(grep -c '| migrating' <<< "$output")" = 4 ]
 		[[ $output == *"error 2002"*"failed again with the same output"*"error 1045"* ]]
 		ctl delete
 	done

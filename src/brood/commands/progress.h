@@ -34,6 +34,8 @@ void progress_drop_repeated(const struct progress *p, struct str *words);
 void progress_finish(struct progress *p, const char *error);
 /* Adds the array "warnings" to a document for --json, if there were any. NULL p is fine. */
 void progress_add_warnings(const struct progress *p, json_t *document);
+/* Returns a new reference to that array, or NULL if there were none. NULL p is fine. */
+json_t *progress_ref_warnings(const struct progress *p);
 /* Call this before each wait for an event; arg is a struct progress, or NULL. If no event has come for a while, it
  * prints once what the operation waits for. Returns after how many milliseconds to call it again, or -1. */
 int progress_idle(void *arg);

@@ -52,6 +52,7 @@ failure_done(struct failure *f)
 	str_free(&f->hint);
 	str_free(&f->summary);
 	json_decref(f->apps);
+	json_decref(f->warnings);
 	*f = (struct failure){0};
 }
 
