@@ -587,6 +587,26 @@ shows() {
 	shows ancient --err
 }
 
+@test "logs reads compressed files, and counts them toward its limit" {
+	echo '2020-01-01T00:00:00.000Z web.0 err ancient' | gzip > all.log.3.gz
+	head -c 20M /dev/zero | gzip > all.log.2.gz
+	echo '2020-01-02T00:00:00.000Z web.0 out yesterday' | gzip > all.log.1.gz
+	pm2 start idle.sh -n web --log all.log
+	retry_until 20 shows 'yesterday hello'
+	shows ancient --err
+}
+
+@test "logs finds every error in an access log, even after a NUL" {
+	for i in {1..12}; do
+		seq -f '2020-01-01T00:00:00.000Z web.0 out %.0f' $((i * 700))
+		((i % 3)) || printf '\0\n'
+		echo "2020-01-01T00:00:00.000Z web.0 err $i"
+	done > all.log
+	pm2 start idle.sh -n web --log all.log
+	shows "$(seq 12 | xargs)" --err
+	shows '10 11 12' --err --lines 3
+}
+
 @test "doctor reports a PM2 daemon, if brood runs PM2 apps" {
 	mkfifo daemon.in
 	(exec -a "PM2 v7.0.4: God Daemon ($T)" bash <> daemon.in 3>&-) &

@@ -41,6 +41,7 @@ struct part {
 	bool is_compressed;
 	dev_t dev;
 	ino_t ino;
+	off_t size; /* on disk */
 	char written[LOGLINE_TIME_LEN + 1]; /* no line in it is newer */
 	off_t begin; /* lines that begin earlier do not count */
 	off_t end; /* lines that begin here or later do not count */
@@ -52,6 +53,7 @@ struct reader {
 	off_t line_at; /* where the next line begins */
 	off_t read_at; /* what is read next */
 	off_t end; /* of the part */
+	off_t checked_at; /* the prefilter has seen everything before this */
 	char *buf;
 	size_t cap, head, len; /* buf[head..len) is unread; behind cap is room for a terminator */
 };
@@ -59,13 +61,14 @@ struct reader {
 struct logfile {
 	char *path;
 	logfile_want_fn wants;
+	bool (*may_want)(void *arg, const char *text); /* NULL: no prefilter */
 	void *arg;
 	struct part *parts; /* the newest first */
 	size_t parts_len;
 	unsigned older; /* number of the file that comes next: PATH.1, ... */
 	size_t at; /* the part that is being read */
 	off_t limit; /* of logfile_limit(); 0: none */
-	bool hit_limit;
+	bool hit_limit, allows_compressed;
 	size_t skip; /* wanted lines before the first one */
 	struct reader reader;
 };
@@ -186,6 +189,7 @@ reader_begin(struct reader *r, const struct part *p, off_t from, off_t end)
 	/* One byte earlier, the rest of the line before, or its newline, is the first line. */
 	r->line_at = r->read_at = from > 0 ? from - 1 : 0;
 	r->end = end;
+	r->checked_at = 0;
 	if (p->is_compressed)
 		start_gzip(r, p->fd);
 	else
@@ -218,6 +222,7 @@ take_part(struct logfile *f, int fd, bool is_compressed)
 	    .is_compressed = is_compressed,
 	    .dev = st.st_dev,
 	    .ino = st.st_ino,
+	    .size = st.st_size,
 	    .end = is_compressed ? INT64_MAX : st.st_size};
 	clock_format_wall(
 	    (uint64_t)st.st_mtim.tv_sec * 1000 + (uint64_t)st.st_mtim.tv_nsec / 1000000 + MTIME_MS,
@@ -332,6 +337,26 @@ find_time(struct logfile *f, const struct part *p, const char *least)
 	return find_line(f, p, low, p->end, least, time);
 }
 
+/* Like reader_line(), but first skips the buffer's complete lines if the prefilter rejects them. */
+static char *
+next_candidate(struct logfile *f, size_t *ret_len)
+{
+	struct reader *r = &f->reader;
+
+	if (f->may_want && r->checked_at < r->read_at && r->head < r->len) {
+		const char *text = r->buf + r->head, *last;
+
+		r->checked_at = r->read_at;
+		r->buf[r->len] = '\0';
+		last = strrchr(text, '\n'); /* stops at a NUL in the file, as the prefilter does */
+		if (last && !f->may_want(f->arg, text)) {
+			r->head += (size_t)(last + 1 - text);
+			r->line_at += last + 1 - text;
+		}
+	}
+	return reader_line(r, ret_len);
+}
+
 static size_t
 count_wanted(struct logfile *f, const struct part *p, off_t from, off_t end)
 {
@@ -339,7 +364,7 @@ count_wanted(struct logfile *f, const struct part *p, off_t from, off_t end)
 	char *line;
 
 	reader_begin(&f->reader, p, from, end);
-	while ((line = reader_line(&f->reader, &len)))
+	while ((line = next_candidate(f, &len)))
 		n += f->wants(f->arg, line, len);
 	return n;
 }
@@ -385,6 +410,18 @@ logfile_limit(struct logfile *f, size_t bytes)
 	f->limit = (off_t)bytes;
 }
 
+void
+logfile_allow_compressed(struct logfile *f)
+{
+	f->allows_compressed = true;
+}
+
+void
+logfile_set_prefilter(struct logfile *f, bool (*may_want)(void *arg, const char *text))
+{
+	f->may_want = may_want;
+}
+
 size_t
 logfile_rewind(struct logfile *f, size_t most, const char *since, const char *until)
 {
@@ -398,10 +435,12 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 
 		if (*since && strcmp(p->written, since) < 0)
 			break;
-		if (f->limit > 0) {
-			f->hit_limit = p->end > left;
-			if (p->is_compressed)
+		if (f->limit > 0 && p->is_compressed) {
+			f->hit_limit = !f->allows_compressed || p->size > left;
+			if (f->hit_limit)
 				break;
+		} else if (f->limit > 0) {
+			f->hit_limit = p->end > left;
 			p->begin = p->end > left ? p->end - left : 0;
 			left -= p->end - p->begin;
 		}
@@ -410,7 +449,14 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 			from = first;
 		else
 			found += go_back(f, p, first, most - found, &from);
+		if (p->is_compressed)
+			left = f->reader.read_at < left ? left - f->reader.read_at : 0;
 		f->at = i;
+	}
+	/* Do not repeat a search that found nothing. */
+	if (found == 0 && most < SIZE_MAX && !f->parts[0].is_compressed) {
+		f->at = 0;
+		from = f->parts[0].end;
 	}
 	f->hit_limit = f->hit_limit && found < most;
 	f->skip = found > most ? found - most : 0;
@@ -431,7 +477,7 @@ logfile_next(struct logfile *f)
 	char *line;
 
 	for (;;) {
-		while ((line = reader_line(&f->reader, &len))) {
+		while ((line = next_candidate(f, &len))) {
 			if (!f->wants(f->arg, line, len))
 				continue;
 			if (f->skip == 0)

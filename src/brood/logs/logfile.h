@@ -22,6 +22,11 @@ void logfile_close(struct logfile *f); /* NULL is fine */
 /* Confines the next logfile_rewind() to the log's last bytes, and to files that are not compressed.
  * 0 means no limit. */
 void logfile_limit(struct logfile *f, size_t bytes);
+/* Lets a limited search enter a compressed file whose size on disk is within the limit. It is read whole. */
+void logfile_allow_compressed(struct logfile *f);
+/* Speeds up a search for rare lines. may_want gets the arg of logfile_open() and a block of lines, which is
+ * skipped if it returns false. */
+void logfile_set_prefilter(struct logfile *f, bool (*may_want)(void *arg, const char *text));
 /* Goes to the last `most` wanted lines; SIZE_MAX: to all of them. since, until: times as in logline.h that
  * bound the search, or "". Lines outside may still be offered to the function above. Returns how many
  * wanted lines there are from there on, or SIZE_MAX if `most` is that: then nothing is counted. */

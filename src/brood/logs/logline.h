@@ -51,6 +51,7 @@ struct logfilter {
 	char since[LOGLINE_TIME_LEN + 1]; /* the first time; "": from the beginning */
 	char until[LOGLINE_TIME_LEN + 1]; /* the last time; "": to the end */
 	size_t tail_bytes; /* how much to read at the end of each file; 0: no limit */
+	bool tail_allows_compressed; /* see logfile_allow_compressed() */
 	int level; /* enum log_level: lines that name this one or a worse one; -1: all lines */
 	bool hides_out, hides_err; /* the lines of standard output, and of standard error */
 	bool has_pattern;

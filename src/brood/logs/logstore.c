@@ -79,19 +79,27 @@ is_chosen(const struct choice *c, const struct logline *line)
 	       (!*c->until || strcmp(line->time, c->until) <= 0);
 }
 
+static bool
+is_raw(const struct file *f)
+{
+	return f->choices_len > 0 && f->choices[0].is_raw;
+}
+
 /* Every line names its stream. Searching for that word is much faster than parsing an access log. */
 static bool
-may_have_wanted_stream(const struct logfilter *filter, const char *text)
+may_have_wanted_stream(void *arg, const char *text)
 {
-	return filter->hides_out == filter->hides_err ||
-	       strstr(text, filter->hides_out ? "err" : "out") || strstr(text, "lost");
+	const struct file *f = arg;
+
+	return f->filter->hides_out == f->filter->hides_err ||
+	       strstr(text, f->filter->hides_out ? "err" : "out") || strstr(text, "lost");
 }
 
 static bool
 wants(void *arg, char *text, size_t len)
 {
 	struct file *f = arg;
-	bool chosen = f->choices_len > 0 && f->choices[0].is_raw;
+	bool chosen = is_raw(f);
 
 	if (chosen)
 		f->line = (struct logline){.time = "",
@@ -99,8 +107,7 @@ wants(void *arg, char *text, size_t len)
 		    .slot = -1,
 		    .is_stderr = f->choices[0].is_stderr,
 		    .text = text};
-	else if (!may_have_wanted_stream(f->filter, text) ||
-	         !logline_from_file(text, len, &f->line) ||
+	else if (!may_have_wanted_stream(f, text) || !logline_from_file(text, len, &f->line) ||
 	         (*f->after && strcmp(f->line.time, f->after) <= 0))
 		return false;
 	for (size_t i = 0; i < f->choices_len && !chosen; i++)
@@ -194,6 +201,10 @@ logstore_rewind(struct logstore *s, size_t most)
 
 	for (struct file *f = s->files; f; f = f->next) {
 		logfile_limit(f->log, s->filter->tail_bytes);
+		if (s->filter->tail_allows_compressed)
+			logfile_allow_compressed(f->log);
+		if (!is_raw(f))
+			logfile_set_prefilter(f->log, may_have_wanted_stream);
 		n += logfile_rewind(f->log, most, s->filter->since, s->filter->until);
 		f->has_line = logfile_next(f->log);
 	}

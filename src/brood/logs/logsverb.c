@@ -413,6 +413,7 @@ print_sections(struct stream *st)
 
 	if (!l->filter.hides_out && !l->filter.hides_err)
 		l->filter.tail_bytes = SEARCH_BYTES / st->sources_len + l->most * SEARCH_LINE_BYTES;
+	l->filter.tail_allows_compressed = true;
 	for (int is_stderr = 0; is_stderr < 2; is_stderr++) {
 		if (is_stderr ? l->filter.hides_err : l->filter.hides_out)
 			continue;
