@@ -72,6 +72,20 @@ have_sent() {
 	[[ $output != *isPrimary* ]]
 }
 
+@test "with a frozen Error, listening draws no warning, and asking for the role does" {
+	cat > app.js <<- END
+		Object.freeze(Error);
+		require('http').createServer((request, response) =>
+			response.end(request.url === '/role' ? String(require('cluster').isPrimary) : 'ok'))
+			.listen($PORT, '127.0.0.1');
+	END
+	web 'workers = 1'
+	run -0 ctl events
+	[[ $output != *isPrimary* ]]
+	[ "$(get /role)" = false ]
+	retry_until 20 logged 'cluster.isPrimary does not run'
+}
+
 @test "with take = bind and one worker the primary runs, and forks its own workers" {
 	web 'workers = 1' 'take = bind'
 	retry_until 20 logged 'requests: 7'
