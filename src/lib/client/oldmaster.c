@@ -177,6 +177,12 @@ oldmaster_has_stack(const json_t *obituary)
 }
 
 bool
+oldmaster_is_done(const json_t *slot)
+{
+	return strcmp(text_of(slot, "reason"), "exit 0") == 0;
+}
+
+bool
 oldmaster_is_between_runs(const json_t *slot)
 {
 	return strstr(text_of(slot, "reason"), ": exit 0") != NULL;

@@ -25,6 +25,7 @@ const char *oldmaster_exit_failure(const char *reason); /* "failure", or else re
 bool oldmaster_is_at_memory_limit(const json_t *obituary); /* "at_memory_limit" */
 bool oldmaster_has_stack(const json_t *obituary); /* "has_stack" */
 bool oldmaster_is_between_runs(const json_t *slot); /* the app's "down" */
+bool oldmaster_is_done(const json_t *slot); /* "done" */
 bool oldmaster_is_job_running(const json_t *result); /* "running" */
 
 #endif
