@@ -133,6 +133,18 @@ START_TEST(a_probe_refuses_only_what_the_old_worker_passes)
 }
 END_TEST
 
+START_TEST(a_rate_limit_does_not_prove_the_path)
+{
+	bool has_passed = _i;
+
+	roll_out(STEERED, "tcp:*:80");
+	later(10 * SEC);
+	report(OLD, PROBE_HEALTH, has_passed ? 200 : 404);
+	keep_responding(404, 429);
+	assert_verdict(has_passed);
+}
+END_TEST
+
 START_TEST(a_short_ready_timeout_does_not_hasten_the_refusal)
 {
 	conf.ready_timeout_ms = 2000;
@@ -483,6 +495,7 @@ add_tests(TCase *tc)
 {
 	tcase_add_loop_test(tc, a_probe_refuses_only_what_the_old_worker_passes, 0,
 	    sizeof(verdicts) / sizeof(*verdicts));
+	tcase_add_loop_test(tc, a_rate_limit_does_not_prove_the_path, 0, 2);
 	tcase_add_test(tc, a_short_ready_timeout_does_not_hasten_the_refusal);
 	tcase_add_loop_test(tc, a_refused_worker_is_retried_only_if_another_has_passed, 0, 2);
 	tcase_add_loop_test(tc, a_busy_old_worker_is_judged_by_its_own_periodic_check, 0, 2);
