@@ -132,13 +132,13 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 
 	if (op == a->ops)
 		timer_drop(&a->core->timers, &a->release.timer);
-	if (failed && op == a->ops && op->step.stage != STAGE_NONE)
-		deploy_on_failure(a, text);
-	if (failed && op->deploy != 0 && !op->step.undoes)
-		rollback_reject(a, code);
 	if (failed && g && a->served && g != a->served &&
 	    g->release.place == a->served->release.place)
 		a->refused_in_place_us = a->core->now_us;
+	if (failed && op == a->ops && op->step.stage != STAGE_NONE)
+		deploy_on_failure(a, text); /* may free g */
+	if (failed && op->deploy != 0 && !op->step.undoes)
+		rollback_reject(a, code);
 	if (op->deploy != 0)
 		rollback_touch(a);
 	if (op == a->ops)
