@@ -212,8 +212,10 @@ probe_failures = 1000"
 	rm "$T/be/mute.0"
 	stop_master
 	web_conf 1 "$keys"
-	: > "$T/be/rude.0"
 	start_master
+	# An answer that is not HTTP counts only after a pass.
+	retry_until 20 requests_at_least /healthz 0 $(($(requests /healthz 0) + 2))
+	: > "$T/be/rude.0"
 	log_has 'web\.0 .*failed \(2 of 1000\): the response is not HTTP'
 	rm "$T/be/rude.0"
 	# One good answer and the count begins anew.
