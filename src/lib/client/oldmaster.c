@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/client/member.h"
+#include "lib/proto/printable.h"
 #include "lib/util/words.h"
 
 /* The first row that matches wins. */
@@ -46,7 +47,7 @@ oldmaster_complete_event(json_t *event)
 
 	if (!event || json_object_get(event, "code"))
 		return;
-	(void)json_object_set_new(event, "code", json_string(find_code(name, text)));
+	(void)json_object_set_new(event, "code", json_shown(find_code(name, text)));
 	if (word_ends(text, "(http)"))
 		(void)json_object_set_new(event, "ready_by", json_string("http"));
 	if (json_object_get(event, "failure"))
