@@ -431,7 +431,7 @@ START_TEST(failed_copy_keeps_every_file)
 	if (!own_mounts())
 		return;
 	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=160k,mode=700"), 0);
-	rotation = (struct rotation){.bytes = 100000, .keep = 1, .is_module = true};
+	rotation = (struct rotation){.bytes = 100000, .keep = 2, .is_module = true};
 	write_file(in_dir("web.log.brood.1"), "old\n", 0600);
 	logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	start_writer(RLIM_INFINITY);
@@ -444,6 +444,31 @@ START_TEST(failed_copy_keeps_every_file)
 	ck_assert_str_eq(read_file(in_dir("web.log.brood.1")), "old\n");
 	ck_assert(!is_there("web.log.brood.part"));
 	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "keeping the file"));
+	(void)umount2(test_dir, MNT_DETACH);
+}
+END_TEST
+
+START_TEST(copy_uses_the_space_of_the_expired_file)
+{
+	int logger;
+
+	if (!own_mounts())
+		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=256k,mode=700"), 0);
+	rotation = (struct rotation){.bytes = 100000, .keep = 1, .is_module = true};
+	write_file(in_dir("web.log.brood.1"), "", 0600);
+	logger = open(in_dir("web.log.brood.1"), O_WRONLY | O_CLOEXEC);
+	ck_assert_int_eq(posix_fallocate(logger, 0, 100000), 0);
+	fd_close(&logger);
+	logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	say("one more\n");
+	ck_assert_int_eq(end_writer(), 0);
+	fd_close(&logger);
+	ck_assert_str_eq(read_file(in_dir("web.log")), "one more\n");
+	ck_assert_uint_eq(strlen(read_file(in_dir("web.log.brood.1"))), 100000);
 	(void)umount2(test_dir, MNT_DETACH);
 }
 END_TEST
@@ -662,6 +687,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, only_the_module_leaves_an_open_file_in_place, 0, sizeof(openers) / sizeof(*openers));
 	tcase_add_test(t, failed_copy_keeps_every_file);
+	tcase_add_test(t, copy_uses_the_space_of_the_expired_file);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, dash_copies_to_standard_output);
