@@ -99,7 +99,7 @@ has_variable() {
 	[[ $output == *"supervisord.conf:2: files: is missing"* ]]
 	echo 'files=%(ENV_NOT_SET)s../bin/*' >> "$F"
 	run -78 brood apply "$F"
-	[[ $output == *"NOT_SET is not set" ]]
+	[[ $output == *"NOT_SET is not set"*--update-env* ]]
 	[ "$(brood pid a && brood pid b)" = "$pids" ]
 	brood delete "$F"
 	workers_are a=0 b=0
@@ -172,7 +172,9 @@ has_variable() {
 	brood enable supervisord.conf
 	cd /
 	program b 'environment=V="%(ENV_STAGE)s"' && program manual autostart=false
-	STAGE=other plans 'start b, start manual' apply "$F"
+	STAGE=other TOKEN=once plans 'start b, start manual' apply "$F"
+	has_variable b 'V=$live 100%'
+	run -1 has_variable b TOKEN=once
 	brood stop a
 	brood shutdown --all
 	brood start --all

@@ -315,8 +315,8 @@ check_rival(const struct cli *cli, const struct fileapps *fa)
 	cli_fail(cli, CLI_FAILED,
 	    "nothing was changed: supervisord (pid %d) is still running %s, so every program would run twice",
 	    (int)pid, fa->file.file);
-	cli_hint(
-	    cli, "stop it with `systemctl disable --now supervisor` or `supervisorctl shutdown`");
+	cli_hint(cli, "stop it, and keep it from starting at boot; on Debian, run "
+	              "`systemctl disable --now supervisor`");
 	return CLI_FAILED;
 }
 

@@ -109,7 +109,8 @@ origin_load(const char *file, json_t *roster, bool updates_env, struct origin *r
 	if (updates_env)
 		add_own_variables(ret);
 	r = ret->file ? find_apps(ret, roster) : -ENOMEM;
-	add_own_variables(ret);
+	if (ret->environment.len == 0)
+		add_own_variables(ret);
 	if (ret->directory)
 		mem_free(cwd);
 	else

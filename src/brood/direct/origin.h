@@ -13,7 +13,7 @@
 
 struct origin {
 	char *file, *directory; /* absolute */
-	struct words environment; /* NAME=VALUE; the caller supplies those that no app remembers */
+	struct words environment; /* NAME=VALUE; the caller's, if no app remembers any */
 	json_t *apps; /* the part of the roster that came from this file, in any release */
 };
 
