@@ -250,7 +250,7 @@ END
 	refused 78 'brood.conf:8:1: .*wokers.*workers' ctl reload
 	# said once, on the error stream
 	[ "${#lines[@]}" = 2 ]
-	[[ ${lines[1]} == *"before a crash or a reboot starts it" ]]
+	[[ ${lines[1]} == *"a crash or a reboot starts what is on disk" ]]
 	refused 78 'brood.conf:8:1: .*wokers' ctl reload web
 	refused 78 'brood.conf:8:1: .*wokers' ctl restart web
 	refused 78 'brood.conf:8:1: .*wokers' ctl reload --json

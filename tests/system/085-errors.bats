@@ -27,7 +27,7 @@ running() {
 # A failed reload also says what is left on disk.
 one_line_and_disk_hint() {
 	[ "${#lines[@]}" = 2 ]
-	[[ ${lines[1]} == *"before a crash or a reboot starts it" ]]
+	[[ ${lines[1]} == *"a crash or a reboot starts what is on disk" ]]
 }
 
 # The answer is one line, with what may follow it as explanation.

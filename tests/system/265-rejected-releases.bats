@@ -65,7 +65,7 @@ reboot() {
 
 	write_code . 3 'exit 1'
 	run -1 brood deploy
-	[[ $output == *"a reboot starts it; the last deployed commit is abcdef2"* ]]
+	[[ $output == *"a reboot starts what is on disk; the last deployed commit is abcdef2"* ]]
 	run -1 brood rollback web
 	[[ $output == *"the last deployed commit is abcdef2"* && $output != *addresses* ]]
 }
@@ -81,17 +81,35 @@ reboot() {
 	done
 	touch web/unknown-schema
 	run -1 brood deploy
-	[[ $output == *"still on disk: if it caused the failure"* && $output != *abcdef* ]]
+	[[ $output == *"if the code or its settings are at fault"* && $output != *abcdef* ]]
 	echo abcdef1 > .git/HEAD
 	run -1 brood deploy
-	[[ $output == *"git checkout abcdef2 -- "* && $output != *"still on disk"* ]]
+	[[ $output == *"git checkout abcdef2 -- "* && $output != *"fix or restore"* ]]
 	run -1 brood rollback web
 	[[ $output == *"commit abcdef1 served before abcdef2"* && $output != *addresses* ]]
 
 	rm web/unknown-schema
 	echo 'exit 1' > web/app
 	run -1 brood deploy
-	[[ $output == *"still on disk"* && $output != *migration* ]]
+	[[ $output == *"fix or restore"* && $output != *migration* ]]
+}
+
+@test "undoing a refused commit whose migration has run gets a way out too" {
+	write_code . 1
+	app web 'release = test ! -e unknown-schema' > brood.conf
+	brood deploy
+	write_code . 2 'exit 1'
+	run -1 brood deploy
+	write_code . 1
+	touch unknown-schema
+	run -1 brood deploy
+	[[ $output == *"commit abcdef1 has served before"*"git checkout abcdef2 -- "* ]]
+
+	rm unknown-schema
+	brood deploy
+	touch unknown-schema
+	run -1 brood deploy
+	[[ $output == *"fix or restore"* && $output != *"git checkout"* ]]
 }
 
 @test "a refused rollback of several apps names the commit, and not the healthy apps" {
@@ -113,9 +131,9 @@ reboot() {
 	(retry_until 30 test ! -e hang && brood rollback web) 3>&- &
 	run -1 brood reload web
 	wait $!
-	[[ $output != *"still on disk"* ]]
+	[[ $output != *"fix or restore"* ]]
 	run -1 brood reload -e BAD=1 web
-	[[ $output != *"still on disk"* ]]
+	[[ $output != *"fix or restore"* ]]
 }
 
 @test "the files are not blamed when a single app returns to its previous directory" {
