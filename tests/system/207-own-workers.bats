@@ -38,6 +38,14 @@ teardown() {
 	[[ $output != *copies* ]]
 }
 
+@test "the advice on copies names workers = 1 for a server that may still be forking" {
+	printf 'bind = "127.0.0.1:%s"\n' "$PORT" > gunicorn.conf.py
+	printf '[app:web]\ncommand = gunicorn -w 1 app\n' > brood.conf
+	run -0 brood deploy
+	# With one CPU, there is only one copy.
+	[[ $output == *"1/1 ready"* || $output == *"if it forks several workers, use workers = 1"* ]]
+}
+
 @test "an explicit count, a single inner worker and a process pool draw no warning" {
 	local arguments
 
