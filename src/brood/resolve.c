@@ -265,8 +265,8 @@ target_explain(const struct target *t, struct failure *f)
 
 	if (t->kind == RESOLVED_STOPPED && project_is_unnamed(s))
 		failure_set(f, CLI_NO_MASTER,
-		    "the project in %s is stopped: `brood start %s` starts it", s->command,
-		    s->name);
+		    "the project in %s is stopped; its name is \"%s\", so `brood start %s` starts it",
+		    s->command, s->name, s->name);
 	else if (t->kind == RESOLVED_STOPPED)
 		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
 		    s->name);
