@@ -38,7 +38,7 @@ struct app_change {
 	bool starts; /* even if it is stopped */
 	bool stays_stopped; /* its settings change, but it does not start */
 	bool is_exempt; /* CHANGE_KEEP because of `redeploy` */
-	size_t keys_len; /* so many bytes of why are a list of changed keys */
+	size_t keys_len; /* why begins with this many bytes that list the changed keys */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };
 
