@@ -2,7 +2,9 @@
  * The rules:
  *   - After an outage, every slot ends up with a worker that passes, however long the outage was.
  *   - Neither a check nor a limit replaces a good worker with refused files that fail the check.
- *   - A check that no worker can pass replaces nobody, and neither does a rate limit.
+ *   - A check that no worker can pass replaces nobody, and neither does a rate limit. A boot cannot tell such a
+ *     check from an outage, so it may try a few replacements.
+ *   - A check does not replace a worker that a debugger is holding.
  *
  * Most of these servers reconnect after an outage, but never retry a first connection that fails.
  */
@@ -22,6 +24,7 @@
 #define NOT_HTTP    0
 #define ATTEMPTS    70 /* of a gate's check, one a second */
 #define RECOVERY_US (300 * SEC)
+#define BOOT_TRIES  5 /* in each slot */
 
 struct database {
 	uint64_t down_at, up_at;
@@ -29,6 +32,7 @@ struct database {
 	uint64_t warm_up_us; /* of each process */
 	int up_status, down_status; /* of a good worker */
 	int unconnected_status; /* of one that started during the outage */
+	unsigned tries_left; /* replacements that a wrong check may still cause */
 	bool is_noisy; /* some periodic checks say nothing about the worker */
 };
 
@@ -130,7 +134,7 @@ database_on_probe(struct sim *s, int i, enum probe_kind kind)
 void
 database_judge_action(struct sim *s, const struct action *a)
 {
-	const struct database *db = s->database;
+	struct database *db = s->database;
 	const struct worker *w = db ? core_find_worker(s->core, a->worker) : NULL;
 	const struct proc *successor;
 
@@ -141,7 +145,7 @@ database_judge_action(struct sim *s, const struct action *a)
 	if (successor && has_refused_files(db, successor) &&
 	    !has_refused_files(db, &s->procs[find_proc(s, w->pid)]))
 		wrong(s, "refused files that fail the check replace a good worker");
-	if (is_check_at_fault(db))
+	if (is_check_at_fault(db) && db->tries_left-- == 0)
 		wrong(s, "a worker is replaced although the check is at fault");
 }
 
@@ -268,6 +272,66 @@ live_through_database_outage(struct sim *s)
 		check_finding(s, false);
 	if (s->ended)
 		wrong(s, "the master exits because of an outage");
+	if (!s->wrong)
+		check_recovery(s);
+	s->database = NULL;
+}
+
+/* Starts another outage, during which the worker is first held by a debugger, and then blocked. */
+static void
+hold_worker_in_outage(struct sim *s)
+{
+	const struct slot *slot = s->core->apps->slots[0];
+	worker_id id = slot->current->id;
+	struct event debugger = event_of(EVENT_ATTACHED, id), block = event_of(EVENT_BLOCKED, id);
+
+	s->database->down_at = s->now;
+	s->database->up_at = s->now + 60 * SEC;
+	debugger.attached.is_attached = true;
+	step(s, &debugger);
+	run_until(s, s->database->up_at);
+	if (!slot->current || slot->current->id != id)
+		wrong(s, "a check replaces a worker that a debugger is holding");
+	debugger.attached.is_attached = false;
+	step(s, &debugger);
+	block.blocked.is_blocked = true;
+	step(s, &block);
+	run_until(s, s->now + 60 * SEC);
+	block.blocked.is_blocked = false;
+	step(s, &block);
+	run_until(s, s->now + RECOVERY_US);
+}
+
+void
+live_through_boot_in_outage(struct sim *s)
+{
+	struct database db = {.overwritten_at = UINT64_MAX, .up_status = PASSES, .is_noisy = true};
+	struct core_target first;
+	struct event start = {.kind = EVENT_CONFIGURE, .configure = {.targets = &first, .len = 1}};
+
+	s->calm = s->is_quiet = true;
+	s->apps = 1;
+	s->steered[0] = chance(s, 70);
+	s->database = &db;
+	db.down_status = WAITS;
+	/* On a shared socket, a first worker that never passes is kept. */
+	db.unconnected_status = !s->steered[0] ? PASSES : chance(s, 50) ? 404 : WAITS;
+	db.down_at = s->now;
+	db.up_at = s->now + (1 + rnd(s, 15)) * SEC;
+	if (chance(s, 30))
+		db.up_status = db.down_status = db.unconnected_status = 404;
+	(void)fill_database_server(s, &first, rnd(s, 8), READY_AUTO);
+	core_set_exit_when(s->core, EXIT_WHEN_NEVER);
+	core_set_boot(s->core, BOOT_UNMANAGED);
+	start.request = next_request(s);
+	step(s, &start);
+	check_finding(s, false);
+	db.tries_left = s->steered[0] ? BOOT_TRIES * s->core->apps->target_len : 0;
+	run_until(s, db.up_at + RECOVERY_US);
+	if (!s->wrong)
+		check_recovery(s);
+	if (!s->wrong && !is_check_at_fault(&db))
+		hold_worker_in_outage(s);
 	if (!s->wrong)
 		check_recovery(s);
 	s->database = NULL;

@@ -207,6 +207,16 @@ live_with_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_late_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a boot during a database outage begins");
+	live_through_boot_in_outage(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -224,6 +234,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_check(seed, cov, log);
 	if (!what && seed % 20 == 14)
 		return live_with_database(seed, cov, log);
+	if (!what && seed % 40 == 16)
+		return live_with_late_database(seed, cov, log);
 	if (!what && seed % 5 == 3)
 		return live_with_own_ports(seed, cov, log);
 	if (what || seed % 10 != 1)

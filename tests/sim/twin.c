@@ -147,6 +147,16 @@ has_doomed_rollback(const struct core *c)
 	return false;
 }
 
+/* `brood attach` ends with the master's connections, so a snapshot leaves it out. */
+static bool
+has_attached_worker(const struct core *c)
+{
+	for (const struct worker *w = c->workers; w; w = w->by_id.next)
+		if (w->serving.is_attached)
+			return true;
+	return false;
+}
+
 void
 twin_follow(struct sim *s, const struct event *ev, bool was_short)
 {
@@ -163,6 +173,7 @@ twin_follow(struct sim *s, const struct event *ev, bool was_short)
 		compare_states(s);
 		twin_drop(s);
 	}
-	if (is_replaced && s->core->apps && !s->core->exited && !has_doomed_rollback(s->core))
+	if (is_replaced && s->core->apps && !s->core->exited && !has_doomed_rollback(s->core) &&
+	    !has_attached_worker(s->core))
 		make_twin(s);
 }
