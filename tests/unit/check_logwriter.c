@@ -424,7 +424,7 @@ START_TEST(only_the_module_leaves_an_open_file_in_place)
 }
 END_TEST
 
-START_TEST(failed_copy_keeps_every_file)
+START_TEST(failed_copy_keeps_the_original)
 {
 	int logger;
 
@@ -432,7 +432,6 @@ START_TEST(failed_copy_keeps_every_file)
 		return;
 	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=160k,mode=700"), 0);
 	rotation = (struct rotation){.bytes = 100000, .keep = 2, .is_module = true};
-	write_file(in_dir("web.log.brood.1"), "old\n", 0600);
 	logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	start_writer(RLIM_INFINITY);
 	say_lines(0);
@@ -441,21 +440,22 @@ START_TEST(failed_copy_keeps_every_file)
 	ck_assert_int_eq(end_writer(), 0);
 	fd_close(&logger);
 	ck_assert_uint_eq(strlen(read_file(in_dir("web.log"))), 100009);
-	ck_assert_str_eq(read_file(in_dir("web.log.brood.1")), "old\n");
+	ck_assert(!is_there("web.log.brood.1"));
 	ck_assert(!is_there("web.log.brood.part"));
 	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "keeping the file"));
 	(void)umount2(test_dir, MNT_DETACH);
 }
 END_TEST
 
-START_TEST(copy_uses_the_space_of_the_expired_file)
+START_TEST(copy_uses_the_space_of_older_files)
 {
+	bool has_expired = _i == 0;
 	int logger;
 
 	if (!own_mounts())
 		return;
 	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=256k,mode=700"), 0);
-	rotation = (struct rotation){.bytes = 100000, .keep = 1, .is_module = true};
+	rotation = (struct rotation){.bytes = 100000, .keep = has_expired ? 1 : 30, .is_module = true};
 	write_file(in_dir("web.log.brood.1"), "", 0600);
 	logger = open(in_dir("web.log.brood.1"), O_WRONLY | O_CLOEXEC);
 	ck_assert_int_eq(posix_fallocate(logger, 0, 100000), 0);
@@ -469,6 +469,7 @@ START_TEST(copy_uses_the_space_of_the_expired_file)
 	fd_close(&logger);
 	ck_assert_str_eq(read_file(in_dir("web.log")), "one more\n");
 	ck_assert_uint_eq(strlen(read_file(in_dir("web.log.brood.1"))), 100000);
+	ck_assert_int_eq(!strstr(read_file(in_dir("complaints")), "to make room"), has_expired);
 	(void)umount2(test_dir, MNT_DETACH);
 }
 END_TEST
@@ -686,8 +687,8 @@ main(void)
 	tcase_add_loop_test(t, rotation_keeps_mode_owner_and_group, 0, 2);
 	tcase_add_loop_test(
 	    t, only_the_module_leaves_an_open_file_in_place, 0, sizeof(openers) / sizeof(*openers));
-	tcase_add_test(t, failed_copy_keeps_every_file);
-	tcase_add_test(t, copy_uses_the_space_of_the_expired_file);
+	tcase_add_test(t, failed_copy_keeps_the_original);
+	tcase_add_loop_test(t, copy_uses_the_space_of_older_files, 0, 2);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, dash_copies_to_standard_output);
