@@ -103,13 +103,14 @@ reboot() {
 	write_code . 1
 	touch unknown-schema
 	run -1 brood deploy
-	[[ $output == *"commit abcdef1 has served before"*"git checkout abcdef2 -- "* ]]
+	[[ $output == *"commit abcdef1 has served before"*"restore only that file"* ]]
+	[[ $output != *"git checkout"* ]] # that commit's migration may never have run
 
 	rm unknown-schema
 	brood deploy
 	touch unknown-schema
 	run -1 brood deploy
-	[[ $output == *"fix or restore"* && $output != *"git checkout"* ]]
+	[[ $output == *"fix or restore"* && $output != *"has served before"* ]]
 }
 
 @test "a refused rollback of several apps names the commit, and not the healthy apps" {
