@@ -454,7 +454,7 @@ upgrades_during_boot() {
 	brood kill web.0
 	retry_until 20 has_failed 2
 	run brood status web
-	[[ $output == *"next start in "*"No such file or directory"* ]]
+	[[ $output == *"No such file or directory"*"; next try in "* && $output != *"next start in"* ]]
 	run brood why web
 	[[ $output == *"No such file or directory"* ]]
 	mv away data

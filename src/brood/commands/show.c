@@ -73,7 +73,7 @@ add_note(struct table *tb, const json_t *slot, const json_t *worker)
 	    json_is_true(json_object_get(worker, "speaks")))
 		str_add(&s, "leader");
 	if (strcmp(state, "serving") != 0)
-		str_addf(&s, "%s%s", s.len ? ", " : "", text_of(slot, "reason"));
+		str_addf(&s, "%s%s", s.len ? ", " : "", findings_slot_reason(slot));
 	if (strcmp(state, "backoff") == 0 && json_is_integer(next))
 		str_addf(&s, "; next try in %s", age_text((uint64_t)json_integer_value(next), buf));
 	if (overview_is_stalled(worker))

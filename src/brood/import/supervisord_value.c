@@ -132,7 +132,7 @@ add_env(struct sup *s, struct str *out, const char *key, const char *name)
 		str_add(out, now);
 	else if (s->im->is_update)
 		(void)sup_reject(s, key, "the variable %.60s is not %s", name,
-		    now ? "valid text" : "set; to add it to running programs, use `brood restart --update-env FILE`");
+		    now ? "valid text" : "set; brood keeps the first command's variables until `brood restart --update-env FILE`");
 	else if (s->x.literal || (*name >= '0' && *name <= '9')) {
 		/* Also where it is no name for ${ }. */
 		str_add(out, now && draft_is_text(now, strlen(now)) ? now : "");

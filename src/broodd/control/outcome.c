@@ -47,7 +47,7 @@ describe(const struct app *a)
 		if (a->slots[i]->state != SLOT_FAILED)
 			return release_verify(
 			           launch_get_release(a->generation->launch), false, &file) == 0
-			           ? "is starting in"
+			           ? "is still starting, from"
 			           : "is starting with files that were modified in place, in";
 	return "is not running, with";
 }
