@@ -281,8 +281,7 @@ live_through_database_outage(struct sim *s)
 static void
 hold_worker_in_outage(struct sim *s)
 {
-	const struct slot *slot = s->core->apps->slots[0];
-	worker_id id = slot->current->id;
+	worker_id id = s->core->apps->slots[0]->current->id;
 	struct event debugger = event_of(EVENT_ATTACHED, id), block = event_of(EVENT_BLOCKED, id);
 
 	s->database->down_at = s->now;
@@ -290,7 +289,7 @@ hold_worker_in_outage(struct sim *s)
 	debugger.attached.is_attached = true;
 	step(s, &debugger);
 	run_until(s, s->database->up_at);
-	if (!slot->current || slot->current->id != id)
+	if (!worker_serves(core_find_worker(s->core, id)))
 		wrong(s, "a check replaces a worker that a debugger is holding");
 	debugger.attached.is_attached = false;
 	step(s, &debugger);
