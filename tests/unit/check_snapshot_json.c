@@ -169,6 +169,19 @@ START_TEST(task_of_an_older_master_starts_over)
 }
 END_TEST
 
+START_TEST(passes_under_an_older_master_are_unknown)
+{
+	json_t *record = describe(f.core);
+
+	ck_assert_uint_eq(f.core->apps->passed_path, PASSED_NONE);
+	ck_assert_int_eq(json_object_del(first_app(record), "passed_path"), 0);
+	load(record);
+	restore(0);
+	ck_assert_uint_eq(f.core->apps->passed_path, PASSED_UNKNOWN);
+	json_decref(record);
+}
+END_TEST
+
 /* change(app) makes the snapshot invalid; the message then says how. */
 static void
 is_refused(void (*change)(json_t *app), const char *what)
@@ -370,6 +383,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, deadline_that_passed_during_the_gap_is_postponed);
 	tcase_add_test(tc, rollout_fails_if_its_release_is_gone);
 	tcase_add_test(tc, task_of_an_older_master_starts_over);
+	tcase_add_test(tc, passes_under_an_older_master_are_unknown);
 	tcase_add_test(tc, wrong_facts_are_refused);
 	tcase_add_test(tc, events_and_deaths_come_back);
 	tcase_add_test(tc, an_older_masters_exit_record_keeps_its_stack);

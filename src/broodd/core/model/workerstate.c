@@ -112,7 +112,7 @@ hash_probe_path(const struct worker *w)
 {
 	const char *path = w->generation->conf->probe_path;
 
-	return path ? (uint32_t)fnv_add(FNV_BEGIN, path, strlen(path)) : 0;
+	return path ? (uint32_t)fnv_add(FNV_BEGIN, path, strlen(path)) : PASSED_NONE;
 }
 
 bool
