@@ -1,6 +1,6 @@
 # Tests: all speak TAP, all run in parallel, each has its own directory and port.
 #
-# tests/README says what each kind is for and where it is listed.  "make check TESTS='$(UNIT_TESTS)'"
+# tests/README says what each kind is for and where it is listed.  "make check-only TESTS='$(UNIT_TESTS)'"
 # runs only what needs no real processes.
 
 TEST_EXTENSIONS = .bats .tap
@@ -89,10 +89,25 @@ check-all:
 	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$$(ALL_TESTS)'
 .PHONY: check-all
 
-# For a build with -fsanitize=thread: the tests of libbrood's tasks, threads and channels. Only what they
-# need is built.
+# "make check-only TESTS=..." builds only what those tests need, and runs them. A unit test needs only itself.
+# Any other test needs brood and the shared helpers, and three of them have programs of their own.
+shared_helpers = $(filter-out $(UNIT_TESTS) $(FUZZ_TARGETS) $(example_programs),$(check_PROGRAMS)) \
+	$(check_LTLIBRARIES)
+needed_by_tests = $(filter $(UNIT_TESTS),$(TESTS)) \
+	$(if $(filter-out $(UNIT_TESTS),$(TESTS)),all-am $(shared_helpers)) \
+	$(if $(filter %/seeds.tap,$(TESTS)),tests/sim/check_sim) \
+	$(if $(filter %/corpora.tap,$(TESTS)),$(FUZZ_TARGETS)) \
+	$(if $(filter %/150-examples.bats,$(TESTS)),$(example_programs))
+
+build-tests: config.h
+	$(MAKE) $(AM_MAKEFLAGS) $(needed_by_tests)
+
+check-only: build-tests
+	$(MAKE) $(AM_MAKEFLAGS) check-TESTS check_PROGRAMS= check_LTLIBRARIES=
+.PHONY: build-tests check-only
+
+# For a build with -fsanitize=thread: the tests of libbrood's tasks, threads and channels.
 THREAD_TESTS = $(runtime_checks)
 check-threads:
-	$(MAKE) $(AM_MAKEFLAGS) check-TESTS TESTS='$(THREAD_TESTS)' check_PROGRAMS='$(runtime_checks)' \
-		check_LTLIBRARIES=
+	$(MAKE) $(AM_MAKEFLAGS) check-only TESTS='$(THREAD_TESTS)'
 .PHONY: check-threads
