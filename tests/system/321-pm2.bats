@@ -534,6 +534,24 @@ has_said() {
 	retry_until 20 keeps 1 81
 }
 
+@test "pm2-logrotate does not compress the file of a logger that does not append" {
+	pm2 install pm2-logrotate
+	pm2 set pm2-logrotate:max_size 64K
+	pm2 set pm2-logrotate:compress true
+	talker a
+	exec {logger}> logs/out.log
+	seq 50000 >&"$logger"
+	say a 1 1
+	retry_until 20 test -e logs/out.log.brood.1.gz
+	retry_until 20 has_said 1
+	echo early >&"$logger"
+	say a 2 80
+	retry_until 20 test -e logs/out.log.brood.3.gz -a -e logs/out.log.brood.1.gz
+	echo late >&"$logger"
+	exec {logger}>&-
+	grep -qax late logs/out.log.brood.2
+}
+
 @test "conf and get print pm2-logrotate's settings, once it is installed" {
 	run -0 pm2 conf
 	[[ $output != *pm2-logrotate* ]]

@@ -447,6 +447,56 @@ START_TEST(failed_copy_keeps_the_original)
 }
 END_TEST
 
+START_TEST(copy_that_cannot_fit_costs_no_older_file)
+{
+	int logger;
+
+	if (!own_mounts())
+		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=160k,mode=700"), 0);
+	rotation = (struct rotation){.bytes = 100000, .keep = _i == 0 ? 2 : 30, .is_module = true};
+	write_file(in_dir("web.log.brood.1"), "newer\n", 0600);
+	write_file(in_dir("web.log.brood.2.gz"), "older\n", 0600);
+	logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	say("one more\n");
+	ck_assert_int_eq(end_writer(), 0);
+	fd_close(&logger);
+	ck_assert_uint_eq(strlen(read_file(in_dir("web.log"))), 100009);
+	ck_assert(is_there("web.log.brood.1") && is_there("web.log.brood.2.gz"));
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "keeping the file"));
+	(void)umount2(test_dir, MNT_DETACH);
+}
+END_TEST
+
+/* The file starts with a hole, as after a power cut. That one says nothing about the logger. */
+START_TEST(file_is_renamed_only_if_its_logger_does_not_append)
+{
+	bool appends = _i == 0;
+	int logger =
+	    open(in_dir("web.log"), O_WRONLY | O_CREAT | O_CLOEXEC | (appends ? O_APPEND : 0), 0600);
+	struct stat held, named;
+
+	rotation = (struct rotation){.bytes = 100000, .keep = 3, .is_module = true};
+	ck_assert_int_eq(ftruncate(logger, 5000000), 0);
+	ck_assert_int_eq(lseek(logger, 0, SEEK_END), 5000000);
+	start_writer(RLIM_INFINITY);
+	for (int i = 0; i < 5; i++) {
+		ck_assert_int_eq(fd_write_all(logger, "own\n", 4), 0);
+		say("printed\n");
+		settle();
+	}
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert(!is_there("web.log.brood.3"));
+	ck_assert_int_eq(fstat(logger, &held), 0);
+	ck_assert_int_eq(stat(in_dir(appends ? "web.log" : "web.log.brood.1"), &named), 0);
+	ck_assert_uint_eq(held.st_ino, named.st_ino);
+	fd_close(&logger);
+}
+END_TEST
+
 START_TEST(copy_uses_the_space_of_older_files)
 {
 	bool has_expired = _i == 0;
@@ -688,6 +738,8 @@ main(void)
 	tcase_add_loop_test(
 	    t, only_the_module_leaves_an_open_file_in_place, 0, sizeof(openers) / sizeof(*openers));
 	tcase_add_test(t, failed_copy_keeps_the_original);
+	tcase_add_loop_test(t, copy_that_cannot_fit_costs_no_older_file, 0, 2);
+	tcase_add_loop_test(t, file_is_renamed_only_if_its_logger_does_not_append, 0, 2);
 	tcase_add_loop_test(t, copy_uses_the_space_of_older_files, 0, 2);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);

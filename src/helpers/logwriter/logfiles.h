@@ -22,6 +22,8 @@ struct logfiles {
 	pid_t gzip; /* 0 = not running */
 	unsigned at; /* the file that gzip reads: its number, and its inode */
 	ino_t ino;
+	ino_t emptied; /* the file that was last copied and emptied, or 0 */
+	bool cannot_fit; /* the last rotation's copy would not fit even without the rotated files */
 };
 
 /* Puts the current file aside as PATH.1, and removes what is one too many. compress: gzip starts on
@@ -30,7 +32,8 @@ struct logfiles {
  * caller opens PATH anew. 0, or a negative errno with e: PATH is then where it was.
  *
  * With is_module, a file that may be open elsewhere is copied and emptied instead of renamed. The check takes
- * a lease, so the caller must ignore SIGIO. */
+ * a lease, so the caller must ignore SIGIO. If the file has a hole after it was emptied, it is renamed after
+ * all, and not compressed. */
 int logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e);
 /* Removes the oldest rotated file. Returns false if there are no more than `spare` of them. */
 bool logfiles_drop_oldest(struct logfiles *f, unsigned spare);
