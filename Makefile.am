@@ -47,7 +47,7 @@ EXTRA_DIST += README tests/portability/install tests/portability/run-demo
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.eslintrc.json \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
-	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes tests/portability/compilers \
+	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes \
 	tests/portability/package tests/portability/restricted tests/portability/roots.bash tests/portability/user-inside \
 	tests/portability/exercise tests/portability/fileserver.c tests/portability/leaf.c tests/portability/musl \
 	tests/host/arm64 tests/host/guest tests/host/run tests/host/vm

@@ -455,11 +455,6 @@ listening() {
 		"s.bind(('127.0.0.1', $PORT)); s.listen(); fds.append(s)"
 }
 
-# What a worker found: its descriptors and the variables.
-worker_sees() {
-	ls "/proc/$(slot_pid 0)/fd" | tr '\n' ' '
-}
-
 @test "N5 a socket of the service manager is used, and workers see their own variables" {
 	web_conf "listen = 127.0.0.1:$PORT"
 	start_activated "$(listening)" own all

@@ -241,16 +241,6 @@ static const char *const note_codes[CODE_MAX] = {
     [CODE_STOP_ABORTED] = "stop_aborted",
 };
 
-static const char *const probe_kinds[PROBE_KIND_MAX] = {
-    [PROBE_NONE] = "none",
-    [PROBE_ACCEPT] = "accept",
-    [PROBE_HTTP] = "http",
-    [PROBE_COMPARE] = "compare",
-    [PROBE_HEALTH] = "health",
-    [PROBE_READY] = "ready",
-    [PROBE_SHARED] = "shared",
-};
-
 static const char *const shutdown_modes[SHUTDOWN_MODE_MAX] = {
     [SHUTDOWN_NONE] = "none",
     [SHUTDOWN_GRACEFUL] = "graceful",
@@ -348,12 +338,6 @@ const char *
 note_code_to_string(enum note_code code)
 {
 	return NAME_OF(note_codes, code);
-}
-
-const char *
-probe_kind_to_string(enum probe_kind kind)
-{
-	return NAME_OF(probe_kinds, kind);
 }
 
 const char *
