@@ -90,17 +90,17 @@ check-all:
 .PHONY: check-all
 
 # "make check-only TESTS=..." builds only what those tests need, and runs them. A unit test needs only itself.
-# Any other test needs brood and the shared helpers, and three of them have programs of their own.
+# A process test or a drift test needs brood and the shared helpers.
 shared_helpers = $(filter-out $(UNIT_TESTS) $(FUZZ_TARGETS) $(example_programs),$(check_PROGRAMS)) \
 	$(check_LTLIBRARIES)
 needed_by_tests = $(filter $(UNIT_TESTS),$(TESTS)) \
-	$(if $(filter-out $(UNIT_TESTS),$(TESTS)),all-am $(shared_helpers)) \
+	$(if $(filter-out $(UNIT_TESTS) tests/sim/% tests/fuzz/%,$(TESTS)),all-am $(shared_helpers)) \
 	$(if $(filter %/seeds.tap,$(TESTS)),tests/sim/check_sim) \
 	$(if $(filter %/corpora.tap,$(TESTS)),$(FUZZ_TARGETS)) \
 	$(if $(filter %/150-examples.bats,$(TESTS)),$(example_programs))
 
 build-tests: config.h
-	$(MAKE) $(AM_MAKEFLAGS) $(needed_by_tests)
+	$(MAKE) $(AM_MAKEFLAGS) config.h $(needed_by_tests)
 
 check-only: build-tests
 	$(MAKE) $(AM_MAKEFLAGS) check-TESTS check_PROGRAMS= check_LTLIBRARIES=

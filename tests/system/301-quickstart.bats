@@ -26,7 +26,8 @@ suite_skips() {
 	mkdir -p tree/build/tests
 	install bin/apt-cache tree/configure
 	touch tree/Makefile.in
-	printf 'all:\nlist-results: ; @echo tests/a.trs\ncheck: ; cp results tests/a.trs\n' > tree/build/Makefile
+	printf 'all build-tests:\nlist-results: ; @echo tests/a.trs\ncheck-only: ; cp results tests/a.trs\n' \
+		> tree/build/Makefile
 	printf ':test-result: %s\n' PASS "${@/#/SKIP }" > tree/build/results
 	printf 'SKIP: tests/a 1 some test # SKIP %s\n' "$@" > tree/build/tests/a.log
 }
@@ -156,4 +157,22 @@ suite_skips() {
 	sed -i 's,@echo tests/a.trs,&; echo tests/b.trs,' tree/build/Makefile
 	run -1 tree/contrib/quickstart check
 	[[ $output == *'1 of 2 test programs left no result'* ]]
+}
+
+@test "the faster compiler flags yield to the user's, and stay out of the Debian package" {
+	need make
+	unset CFLAGS UNIT_TEST_FLAGS
+	suite_skips 'unavailable: root'
+	stub dpkg-buildpackage "echo \"\${CFLAGS-unset}|\${UNIT_TEST_FLAGS-unset}\" > $T/flags"
+	install bin/dpkg-buildpackage tree/configure
+	tree/contrib/quickstart check
+	[[ $(< flags) == '-O2 -g1'*'|-O0'* ]]
+	rm tree/build/.quickstart-args
+	CFLAGS='-O3 -g' tree/contrib/quickstart check
+	[ "$(< flags)" = '-O3 -g|unset' ]
+
+	mkdir tree/contrib/debian tree/src
+	touch tree/NEWS tree/configure.ac tree/src/build-commit
+	tree/contrib/quickstart package
+	[[ $(< flags) == 'unset|'* ]]
 }
