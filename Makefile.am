@@ -45,8 +45,8 @@ include tests/local.mk
 dist_doc_DATA = README.md NEWS COPYING
 EXTRA_DIST += README tests/portability/install tests/portability/run-demo
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
-	.eslintrc.json \
-	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
+	.eslintrc.json .ci/release .ci/run .ci/stages.bash tests/portability/tarball \
+	tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
 	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes \
 	tests/portability/package tests/portability/restricted tests/portability/roots.bash tests/portability/user-inside \
 	tests/portability/exercise tests/portability/fileserver.c tests/portability/leaf.c tests/portability/musl \

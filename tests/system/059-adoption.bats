@@ -219,7 +219,6 @@ kill_at_message() {
 	shut_down
 }
 
-# bats test_tags=plain
 @test "kill -9 while an upgraded master sends its first snapshot: the next master takes over" {
 	plain_build_only
 	need strace
@@ -235,7 +234,6 @@ kill_at_message() {
 	shut_down
 }
 
-# bats test_tags=plain
 @test "kill -9 while a snapshot with a new address is being sent: the address can be used again" {
 	plain_build_only
 	need strace

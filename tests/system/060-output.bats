@@ -57,7 +57,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "L1 a storm waits for a sink that is full, and nobody else does" {
 	write_conf << END
 [app:storm]

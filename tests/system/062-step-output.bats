@@ -185,7 +185,6 @@ shows_last_words() {
 	[[ $stderr == *"already locked"* && $stderr != *handover* ]]
 }
 
-# bats test_tags=plain
 @test "a step that floods a stopped client neither waits for it nor fills the master" {
 	local master peak
 

@@ -170,7 +170,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "K4 who never reads is closed" {
 	need python3
 	web_conf

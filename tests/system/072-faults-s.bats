@@ -72,7 +72,6 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-# bats test_tags=plain
 @test "TERM does not interrupt a master that is cleaning up" {
 	plain_build_only
 	need strace
@@ -87,7 +86,6 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-# bats test_tags=plain
 @test "S2 a worker that is dead before fork returns is not lost" {
 	plain_build_only
 	need strace

@@ -175,7 +175,6 @@ END
 	log_has 'web\.0 pid [0-9]+: exit 0'
 }
 
-# bats test_tags=plain
 @test "M3 the master dies before its child has asked to be told of that: the child ends" {
 	plain_build_only
 	need strace
@@ -205,7 +204,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "a worker that has not reached exec is not ready because of the master's epoll set" {
 	local tracer
 

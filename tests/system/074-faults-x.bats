@@ -211,7 +211,6 @@ never_runs_when() {
 	[ -z "$(ls "$T/dumps")" ]
 }
 
-# bats test_tags=plain
 @test "X3 a failing or lying setgroups, setgid or setuid ends the child" {
 	need_root
 	plain_build_only
@@ -581,7 +580,6 @@ END
 	retry_until 20 log_count_is 'web.log: Read-only file system' 1
 }
 
-# bats test_tags=plain
 @test "X7 no /proc, no control groups: what needs them degrades" {
 	local steers
 

@@ -106,7 +106,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "W3 a message with thousands of keys costs little" {
 	need python3
 	speakers 2
@@ -121,7 +120,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "W3 an endless line takes bounded memory" {
 	speakers 2
 	before=$(rss_kb)
@@ -168,7 +166,6 @@ END
 	stop_master
 }
 
-# bats test_tags=plain
 @test "W5 a worker that does not read: oldest messages are dropped and counted" {
 	speakers 2
 	before=$(rss_kb) deaf=$(worker 1)

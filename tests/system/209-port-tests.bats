@@ -175,7 +175,6 @@ has_queued_client() {
 }
 
 # Vite locks its project, so it cannot run beside an old worker in a reload.
-# bats test_tags=plain
 @test "Vite behind npm answers only on localhost, also after a crash and a restart" {
 	local way old
 

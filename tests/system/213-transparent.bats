@@ -64,7 +64,6 @@ addresses_are() {
 	[ "$(app | jq '.listeners | length')" = "$1" ]
 }
 
-# bats test_tags=plain
 @test "random socket calls return the same as without brood: ports of the program's own" {
 	three_ports
 	walks_alike seccomp
@@ -87,7 +86,6 @@ addresses_are() {
 	WRAPPER="env -u LD_PRELOAD" walks_alike static
 }
 
-# bats test_tags=plain
 @test "random socket calls return the same as without brood: take = bind" {
 	plain_build_only
 	three_ports
@@ -95,7 +93,6 @@ addresses_are() {
 $(walk_addresses)"
 }
 
-# bats test_tags=plain
 @test "an Asio server serves and reloads under load, in a container too" {
 	plain_build_only
 	need c++

@@ -280,7 +280,6 @@ END
 	ctl shutdown
 }
 
-# bats test_tags=plain
 @test "gunicorn --bind unix: reloads without loss, and rejects a release that cannot be imported" {
 	plain_build_only
 	need gunicorn
@@ -360,7 +359,6 @@ END
 }
 
 # The request outlasts the three seconds after which a server that drains would get its signal.
-# bats test_tags=plain
 @test "uWSGI, which kills its workers on the stop signal, finishes a long request first" {
 	plain_build_only
 	need uwsgi

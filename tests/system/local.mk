@@ -167,9 +167,6 @@ long_plain_system_tests = \
 	tests/system/271-low-memory.bats \
 	tests/system/207-own-workers.bats \
 	tests/system/049-node-primary.bats
-sanitized_system_tests = $(short_system_tests) $(long_system_tests)
-# The tag marks a test that skips some or all of its checks under sanitizers.
-partly_sanitized_tests = $(shell cd $(srcdir) && grep -l 'bats test_tags=plain' $(sanitized_system_tests))
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
 SHORT_PLAIN_TESTS += $(short_plain_system_tests)
