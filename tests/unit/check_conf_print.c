@@ -287,6 +287,11 @@ START_TEST(the_sample_loads_also_with_every_key_turned_on)
 	char *rest, *line;
 	size_t keys = 0;
 
+	for (const struct key *key = schema; key < schema + schema_len; key++)
+		ck_assert_msg(!key->def || !key->sample || key->type == &type_listen ||
+		                  strcmp(key->name, "min_uptime") == 0,
+		    "%s has both .def and .sample, which turns it on in etc/brood.conf; remove one",
+		    key->name);
 	conf_print_sample(&sample);
 	conf_unref(must_load(sample.data));
 	rest = sample.data;
@@ -321,9 +326,13 @@ START_TEST(every_default_is_written_as_it_prints)
 
 		key->type->print(key, base, &out);
 		if (key->def)
-			ck_assert_str_eq(str_text(&out), key->def);
+			ck_assert_msg(strcmp(str_text(&out), key->def) == 0,
+			    "%s has .def = \"%s\", but prints as \"%s\"", key->name, key->def,
+			    str_text(&out));
 		else if (key->section != SECTION_HOOK && key->type != &type_argv)
-			ck_assert_str_eq(str_text(&out), "");
+			ck_assert_msg(out.len == 0,
+			    "%s has no default, but prints as \"%s\"; make that its .def",
+			    key->name, str_text(&out));
 		ck_assert_msg(key->def || key->sample, "%s has nothing to show", key->name);
 		ck_assert(schema_find(key->section, key->name) == i);
 		str_free(&out);
