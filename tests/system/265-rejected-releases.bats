@@ -123,6 +123,20 @@ reboot() {
 	[[ $output == *"commit abcdef1 served before abcdef2"* && $output != *generation* ]]
 }
 
+@test "a refused rollback does not offer the commit that was just rolled back" {
+	app web 'directory = current' > brood.conf
+	for version in 1 2; do
+		release $version
+		brood deploy
+	done
+	brood rollback web
+	ln -sfn releases/1 current
+	rm -r releases/2
+	run -1 brood rollback web
+	[[ $output != *abcdef2* ]]
+	runs web 1
+}
+
 @test "the files are not blamed for a mistyped name, a bad variable or a canceled reload" {
 	write_code . 1 '[ -z "$BAD" ] || exit 1; [ ! -e hang ] || { rm hang; exec sleep 600; }'
 	brood start -a web -n 1 -l none --set ready=fd:3 --set min_uptime=1ms -- sh app

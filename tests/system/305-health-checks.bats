@@ -159,6 +159,21 @@ guards_deploys() {
 	stop_master
 }
 
+@test "a deploy says that it skipped the health check" {
+	main=$PORT
+	free_port
+	echo "$PORT" > metrics
+	export BROOD_STEER_SWAP=no
+	start_web "$main metrics"
+	# The second app keeps the deploy going until the master has skipped a check.
+	echo "until grep -q 'health check skipped' $LOG; do sleep 0.1; done; echo >&3; exec sleep 600" > waiter
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'probe = http:/' 'probe_interval = 100ms' \
+		'[app:waiter]' "command = sh $T/waiter" 'after = web' 'workers = 1' 'listen = none' 'ready = fd:3')
+	run -0 ctl deploy
+	[[ $output == *"health check skipped"* ]]
+	stop_master
+}
+
 @test "a control socket that opens before the port gets no check" {
 	need node
 	cat > web.js <<- END

@@ -6,6 +6,7 @@
 
 #include <sched.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
@@ -447,6 +448,34 @@ START_TEST(failed_copy_keeps_the_original)
 }
 END_TEST
 
+/* inotify stops the writer as it names the copy, which is after the slow part and before the truncation. */
+START_TEST(line_that_is_logged_during_a_copy_is_kept)
+{
+	int logger = open(in_dir("web.log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	int watch, status;
+
+	rotation = (struct rotation){.bytes = 100000, .keep = 3, .is_module = true};
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	watch = inotify_init1(IN_CLOEXEC);
+	ck_assert_int_ge(inotify_add_watch(watch, test_dir, IN_MOVED_TO), 0);
+	ck_assert_int_eq(fcntl(watch, F_SETOWN, writer), 0);
+	ck_assert_int_eq(fcntl(watch, F_SETSIG, SIGSTOP), 0);
+	ck_assert_int_eq(fcntl(watch, F_SETFL, O_ASYNC), 0);
+	say("after\n");
+	ck_assert_int_eq(waitpid(writer, &status, WUNTRACED), writer);
+	ck_assert(WIFSTOPPED(status));
+	fd_close(&watch);
+	ck_assert_int_eq(fd_write_all(logger, "meanwhile\n", 10), 0);
+	ck_assert_int_eq(kill(writer, SIGCONT), 0);
+	ck_assert_int_eq(end_writer(), 0);
+	fd_close(&logger);
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("web.log.brood.1")), "\nmeanwhile\n"));
+	ck_assert_str_eq(read_file(in_dir("web.log")), "after\n");
+}
+END_TEST
+
 START_TEST(copy_that_cannot_fit_costs_no_older_file)
 {
 	int logger;
@@ -738,6 +767,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, only_the_module_leaves_an_open_file_in_place, 0, sizeof(openers) / sizeof(*openers));
 	tcase_add_test(t, failed_copy_keeps_the_original);
+	tcase_add_test(t, line_that_is_logged_during_a_copy_is_kept);
 	tcase_add_loop_test(t, copy_that_cannot_fit_costs_no_older_file, 0, 2);
 	tcase_add_loop_test(t, file_is_renamed_only_if_its_logger_does_not_append, 0, 2);
 	tcase_add_loop_test(t, copy_uses_the_space_of_older_files, 0, 2);
