@@ -125,7 +125,7 @@ complete -c brood -n '__fish_seen_subcommand_from apply' -l dry-run -d 'print th
 complete -c brood -n '__fish_seen_subcommand_from apply' -l verbose -s v -d 'show more detail'
 complete -c brood -n '__fish_seen_subcommand_from apply' -l only -x -d 'PM2 or supervisord file: only these apps'
 complete -c brood -n '__fish_seen_subcommand_from apply' -F
-complete -c brood -n __fish_use_subcommand -a reload -d 'replace the workers with zero downtime'
+complete -c brood -n __fish_use_subcommand -a reload -d 'replace the workers, by default with zero downtime'
 complete -c brood -n '__fish_seen_subcommand_from reload' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
 complete -c brood -n '__fish_seen_subcommand_from reload' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
 complete -c brood -n '__fish_seen_subcommand_from reload' -l json -d 'print JSON'

@@ -311,6 +311,7 @@ static void
 crash(struct brood_request *r, void *door)
 {
 	(void)r, (void)door;
+	(void)fputs("Error: crashing on purpose, because /crash was requested\n", stderr);
 	abort();
 }
 

@@ -149,6 +149,7 @@ make_page(const struct answer *a, struct visit *v, struct str *out)
 		return add_json_error(out, a);
 	page = copy_status(a->status, without);
 	(void)json_object_set_new(page, "host", json_shown(v->httpd->machine));
+	(void)json_object_set_new(page, "keep_history", json_boolean(v->httpd->keep_history));
 	(void)brood_request_query(v->request, "from", from, sizeof(from));
 	if (v->httpd->history)
 		history_put(v->httpd->history, page, strtoull(from, NULL, 10));

@@ -159,7 +159,7 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	struct top_row row = {.instance = in->name,
 	    .run_dir = in->run_dir,
 	    .app = text_of(app, "name"),
-	    .state = term_state_label(text_of(app, "state")),
+	    .state = overview_app_label(app),
 	    .status = app,
 	    .client = in->client,
 	    .is_in_trouble = finding != NULL,

@@ -169,7 +169,8 @@ bury(struct loop *l, const struct action *a)
 	advice_on_memory(l, a->launch, &o);
 	advice_on_pid_file(l, &o);
 	sandbox_explain_death(l, &o);
-	tell_obituary(l, &o, release_of(a)); /* the journal takes over the words */
+	/* The journal takes over the words. */
+	tell_obituary(l, &o, release_of(a), a->launch ? launch_conf(a->launch)->stop_signal : 0);
 	advice_on_input(l, &o);
 }
 
@@ -310,6 +311,8 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_NOTE:
 		tell_note(l, a, release_of(a));
 		stacks_on_note(l, a);
+		if (a->note.kind == NOTE_ROLLOUT_STARTED)
+			advice_on_downtime(l, a->app);
 		if (a->note.kind == NOTE_STALLED)
 			queues_settle(l, a->app);
 		if (a->note.kind == NOTE_APP_STOPPED)

@@ -142,7 +142,7 @@ OBITUARY = {
     "text": TEXT, "code": maybe(COUNT), "signal": maybe(SIGNAL), "core_dumped": BOOL,
     "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
     "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT, "has_stack?": BOOL,
-    "failure?": TEXT,
+    "failure?": TEXT, "release_name?": TEXT,
 }
 EXIT = {**OBITUARY, "release?": TEXT, "last_output?": TEXT}
 REQUEST = {"request": TEXT, "at_ms_ago": COUNT, "slot": COUNT, "generation": COUNT}
@@ -186,7 +186,8 @@ EVENT = {
     "seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"), "code?": re.compile("[a-z_]+$"),
     "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT, "pid?": COUNT,
     "generation?": COUNT, "release?": TEXT, "instance?": TEXT, "cause?": CAUSE,
-    "ready_by?": one_of("notify channel fd listening time accept http exec"),
+    "ready_by?": one_of("notify channel fd listening time accept http exec"), "version?": one_of("old new"),
+    "clean?": BOOL,
 }
 WARNINGS = List({**EVENT, "summary": TEXT, "failure?": TEXT})
 

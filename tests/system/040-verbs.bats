@@ -219,7 +219,7 @@ fails() {
 @test "shutdown ends the master, and returns when it is gone" {
 	both
 	run -0 ctl shutdown
-	[[ $output == *"brood: shut down"* ]]
+	[[ $output == *"instance brood: shut down"* ]]
 	ended "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]

@@ -97,7 +97,7 @@ prints_variables() {
 	[[ $screen == *OUTCOME*" failed"$'\n  '*"exit 1"* ]]
 	[[ $(brood history) == *" failed: "*"exit 1"* ]]
 	fits 0 why
-	[[ $screen == *"crashed "*"cause: "*SyntaxError*"shop.js:2"* ]]
+	[[ $screen == *"a replacement for shop."?" failed to start "*"cause: "*SyntaxError*"shop.js:2"* ]]
 	for verb in status describe why doctor; do
 		render 0 "$verb" --verbose
 	done

@@ -24,7 +24,7 @@ END
 	before=$(workers_state)
 	for _ in {1..10}; do
 		run -0 ctl upgrade
-		[[ $output == "brood "*" has taken over from brood "* ]]
+		[[ $output == "upgraded from "*" to "* ]]
 	done
 	retry_until 20 workers_state_is "$before"
 	[ "$(ctl pid)" = "$pid" ]
@@ -216,7 +216,7 @@ s.sendall(b'{"jsonrpc":"2.0","id":1,"method":"upgrade"}\n')
 s.shutdown(socket.SHUT_WR)
 print(s.makefile().read(), end="")
 END
-	[[ $output == *'"id":1,"result":{"message":"brood '*" has taken over from brood "* ]]
+	[[ $output == *'"id":1,"result":{"message":"upgraded from '*" to "* ]]
 	stop_master
 }
 
@@ -243,8 +243,8 @@ END
 	pids="$(brood -i second pid) $(ctl pid)"
 	run -0 brood upgrade --all
 	[ "${#lines[@]}" = 2 ]
-	[[ ${lines[0]} == "brood: brood "*" has taken over from brood "* ]]
-	[[ ${lines[1]} == "second: brood "*" has taken over from brood "* ]]
+	[[ ${lines[0]} == "instance brood: upgraded from "*" to "* ]]
+	[[ ${lines[1]} == "second: upgraded from "*" to "* ]]
 	run -0 brood upgrade --all --json
 	[ "$(jq -c '[.instances[]|[.name, .exit, (.result|keys)]]' <<< "$output")" = \
 		'[["brood",0,["message"]],["second",0,["message"]]]' ]

@@ -60,7 +60,7 @@ serves_only() {
 	need gunicorn
 	script "exec gunicorn shop"
 	run -0 start_web -n 2 -- ./start.sh
-	[[ $output == *"serves 127.0.0.1:$OFFER; brood offered this address"*--no-offer* ]]
+	[[ $output == *"serves 127.0.0.1:$OFFER; brood chose this address"*--no-offer* ]]
 	serves_only "$OFFER"
 	[ "$(wc -l < runs)" = 2 ]
 	echo "bind = '127.0.0.1:$OWN'" > gunicorn.conf.py

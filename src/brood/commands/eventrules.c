@@ -20,7 +20,8 @@ enum event_role {
 	ROLE_WORKER_STEP, /* the same, but a terminal shows it until the next step */
 	ROLE_IN_SUMMARY, /* the outcome or the line about a long wait covers it */
 	ROLE_POSSIBLE_CAUSE, /* harmless if the command succeeds */
-	ROLE_ASSUMPTION, /* the same, if the command has a summary that states it */
+	ROLE_LEFTOVER, /* the same, except that it is part of the outcome of `brood stop` */
+	ROLE_ASSUMPTION, /* a possible cause, if the command has a summary that states it */
 	ROLE_WIDESPREAD, /* usually the same for many workers and apps */
 	ROLE_SLOW_STOP, /* the same, and the worker's exit would overwrite it on a terminal */
 	ROLE_OLD_RELEASE, /* new workers are running the previous release */
@@ -30,6 +31,7 @@ struct event_rule {
 	const char *code;
 	enum event_role role;
 	bool is_failure, is_timed;
+	bool is_ambiguous; /* during a rollout, it could be about the old worker or the new one */
 	/* Returns a new text, or NULL to keep the master's. */
 	json_t *(*reword)(const json_t *event, const struct app_tally *app);
 };
@@ -86,6 +88,12 @@ word_briefly(const json_t *event, const struct app_tally *app)
 	return json_copy(json_object_get(event, "summary"));
 }
 
+static json_t *
+word_exit(const json_t *event, const struct app_tally *app)
+{
+	return json_is_true(json_object_get(event, "clean")) ? word_briefly(event, app) : NULL;
+}
+
 /* Names the release only if it has a name, because a path would read like part of the command. */
 static json_t *
 word_release_command(const json_t *event, const struct app_tally *app)
@@ -112,12 +120,13 @@ static const struct event_rule rules[] = {
     {"scaled", .role = ROLE_APP_STEP},
     {"shutdown", .role = ROLE_APP_STEP},
 
-    {"probe_again", .role = ROLE_WORKER_STEP},
+    {"probe_again", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
     {"rolling_back", .role = ROLE_WORKER_STEP, .reword = word_replacement},
-    {"worker_draining", .role = ROLE_WORKER_STEP},
-    {"worker_exit", .role = ROLE_WORKER_STEP, .is_failure = true, .is_timed = true},
+    {"worker_draining", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
+    {"worker_exit", .role = ROLE_WORKER_STEP, .is_failure = true, .is_timed = true,
+        .is_ambiguous = true, .reword = word_exit},
     {"worker_starting", .role = ROLE_WORKER_STEP, .reword = word_start},
-    {"worker_stopping", .role = ROLE_WORKER_STEP},
+    {"worker_stopping", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
 
     {"dependency_waiting", .role = ROLE_IN_SUMMARY},
     {"queue_rescued", .role = ROLE_IN_SUMMARY},
@@ -127,7 +136,7 @@ static const struct event_rule rules[] = {
     {"worker_parked", .role = ROLE_IN_SUMMARY},
     {"worker_ready", .role = ROLE_IN_SUMMARY, .reword = word_briefly},
 
-    {"left_behind", .role = ROLE_POSSIBLE_CAUSE},
+    {"left_behind", .role = ROLE_LEFTOVER},
     {"ready_unsignaled", .role = ROLE_ASSUMPTION, .is_timed = true},
     {"report_ignored", .role = ROLE_POSSIBLE_CAUSE},
 
@@ -137,6 +146,7 @@ static const struct event_rule rules[] = {
     {"probe_doubtful", .role = ROLE_WIDESPREAD},
     {"ready_assumed", .role = ROLE_WIDESPREAD},
     {"requests_hidden", .role = ROLE_WIDESPREAD},
+    {"stops_first", .role = ROLE_WIDESPREAD},
     {"workers_chosen", .role = ROLE_WIDESPREAD},
 
     {"stop_aborted", .role = ROLE_SLOW_STOP, .reword = word_abort},
@@ -146,7 +156,8 @@ static const struct event_rule rules[] = {
 
     {"listen_failed", .role = ROLE_NEWS, .is_failure = true},
     {"outage", .role = ROLE_NEWS, .is_failure = true},
-    {"recovered", .role = ROLE_NEWS, .is_timed = true},
+    {"probe_failed", .role = ROLE_NEWS, .is_ambiguous = true},
+    {"recovered", .role = ROLE_NEWS, .is_timed = true, .is_ambiguous = true},
     {"rejection_pending", .role = ROLE_NEWS},
     {"release_failed", .role = ROLE_NEWS, .is_failure = true},
     {"release_started", .role = ROLE_NEWS, .reword = word_release_command},
@@ -154,6 +165,7 @@ static const struct event_rule rules[] = {
     {"rollout_back", .role = ROLE_NEWS, .reword = word_rollback},
     {"rollout_failed", .role = ROLE_NEWS, .is_failure = true},
     {"slot_failed", .role = ROLE_NEWS, .is_failure = true},
+    {"stalled", .role = ROLE_NEWS, .is_ambiguous = true},
     {"steering_unavailable", .role = ROLE_NEWS, .reword = word_shared_socket},
 };
 
@@ -201,6 +213,8 @@ event_choose_showing(const struct cli *cli, const json_t *event)
 		return is_brief && !is_live ? SHOW_NEVER : SHOW_NOW;
 	case ROLE_POSSIBLE_CAUSE:
 		return SHOW_ON_FAILURE;
+	case ROLE_LEFTOVER:
+		return strcmp(cli->verb->name, "stop") == 0 ? SHOW_AT_END : SHOW_ON_FAILURE;
 	case ROLE_ASSUMPTION:
 		return is_brief ? SHOW_ON_FAILURE : SHOW_NOW;
 	case ROLE_WIDESPREAD:
@@ -228,6 +242,16 @@ bool
 event_is_timed(const json_t *event)
 {
 	return find_rule(event)->is_timed;
+}
+
+const char *
+event_version_prefix(const json_t *event)
+{
+	const char *version = find_rule(event)->is_ambiguous ? text_of(event, "version") : "";
+
+	if (strcmp(version, "old") == 0)
+		return "old ";
+	return strcmp(version, "new") == 0 ? "new " : "";
 }
 
 void

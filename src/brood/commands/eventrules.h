@@ -23,6 +23,8 @@ enum showing event_choose_showing(const struct cli *cli, const json_t *event);
 bool event_is_failure(const json_t *event);
 /* Returns true if the event's text has a duration that differs from worker to worker. */
 bool event_is_timed(const json_t *event);
+/* Returns "old " or "new " if the slot's name could mean either of two workers, or else "". */
+const char *event_version_prefix(const json_t *event);
 /* Replaces the event's text if people need a remedy or plainer words. app is the tally of its app. */
 void event_reword(json_t *event, const struct app_tally *app);
 

@@ -15,6 +15,7 @@
 #include "lib/client/target.h"
 #include "lib/client/when.h"
 #include "lib/proto/printable.h"
+#include "lib/util/clock.h"
 #include "lib/util/words.h"
 
 void
@@ -58,6 +59,27 @@ add_cause(struct str *out, const struct cli *cli, const json_t *o)
 	    (double)(number_of(o, "user_ms") + number_of(o, "system_ms")) / 1000, memory);
 }
 
+/* Returns true if the worker that now has the slot of an exit record is older than the one that exited. */
+static bool
+is_outlived(const json_t *app, const json_t *o)
+{
+	const json_t *slot;
+	uint64_t exit_ms;
+	size_t i;
+
+	if (when_parse(text_of(o, "time"), &exit_ms) < 0)
+		return false;
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		const json_t *worker = json_object_get(slot, "worker");
+
+		if (number_of(slot, "slot") == number_of(o, "slot") && number_of(worker, "pid") > 0)
+			return number_of(worker, "uptime_ms") - number_of(o, "uptime_ms") >
+			       (json_int_t)(clock_wall_ms() - exit_ms);
+	}
+	return false;
+}
+
 void
 explain_print_exit(const struct cli *cli, const json_t *refusals, const json_t *app,
     const json_t *o, size_t rows_used)
@@ -74,11 +96,16 @@ explain_print_exit(const struct cli *cli, const json_t *refusals, const json_t *
 	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 	when_format(text_of(o, "time"), clock, sizeof(clock));
 	(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(o, "pid"));
-	rows_used +=
-	    term_printf(t, "  ", "%s.%lld%s %s %s (%s), %s after starting%s", text_of(o, "app"),
-	        (long long)number_of(o, "slot"), diagnosis_release_of(o, release),
-	        diagnosis_is_crash(o) ? "crashed" : "exited", ago, clock,
-	        age_text(number_of(o, "uptime_ms"), buf), lacks_readiness ? ", never ready" : "");
+	(void)age_text(number_of(o, "uptime_ms"), buf);
+	if (lacks_readiness && is_outlived(app, o))
+		rows_used += term_printf(t, "  ",
+		    "a replacement for %s.%lld%s failed to start %s (%s), after %s", text_of(o, "app"),
+		    (long long)number_of(o, "slot"), diagnosis_release_of(o, release), ago, clock, buf);
+	else
+		rows_used += term_printf(t, "  ", "%s.%lld%s %s %s (%s), %s after starting%s",
+		    text_of(o, "app"), (long long)number_of(o, "slot"),
+		    diagnosis_release_of(o, release), diagnosis_is_crash(o) ? "crashed" : "exited",
+		    ago, clock, buf, lacks_readiness ? ", never ready" : "");
 	if (cli->verbose)
 		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));
 	add_cause(&line, cli, o);

@@ -242,7 +242,7 @@ add_app(struct table *tb, const struct wanted *want, const struct instance *in,
 	list_add_ports(&ports, app);
 	table_add_row(tb);
 	table_add(tb, text_of(app, "name"));
-	table_add_tinted(tb, term_state_tint(state), term_state_label(state));
+	table_add_tinted(tb, term_state_tint(state), overview_app_label(app));
 	if (overview_app_is_idle(app))
 		table_add(tb, "");
 	else

@@ -519,6 +519,10 @@ journal_event_to_json(const struct journal_event *e)
 		json_put_text(o, "ready_by", e->codes.ready_by);
 	if (e->codes.cause[0] != '\0')
 		json_put_text(o, "cause", e->codes.cause);
+	if (e->codes.is_clean)
+		json_put(o, "clean", json_true());
+	if (e->codes.version[0] != '\0')
+		json_put_text(o, "version", e->codes.version);
 	json_put_text(o, "text", e->text != NULL ? e->text : "");
 	return o;
 }
@@ -551,6 +555,8 @@ obituary_to_json(const struct obituary *o)
 	json_put_count(v, "system_ms", o->end.system_us / 1000);
 	json_put_count(v, "max_rss_bytes", o->end.max_rss_bytes);
 	json_put_text(v, "reason", o->reason);
+	if (o->release_name[0] != '\0')
+		json_put_text(v, "release_name", o->release_name);
 	if (colon != NULL && (o->end.cause == CAUSE_READY_TIMEOUT || o->end.cause == CAUSE_PROBE))
 		json_put_text(v, "failure", colon + strlen(": "));
 	json_put_text(v, "last_words", o->last_words != NULL ? o->last_words : "");

@@ -27,6 +27,8 @@ struct event_codes {
 	char code[24];			/* from note_code_to_string() */
 	char ready_by[12];		/* worker_ready */
 	char cause[16];			/* worker_exit */
+	bool is_clean;			/* worker_exit: it obeyed a routine stop */
+	char version[4];		/* of a worker around a rollout: "old" or "new" */
 };
 
 struct journal_event {
@@ -54,6 +56,7 @@ struct obituary {
 	struct ending end;
 	bool is_release;		/* of a failed release command, not of a worker */
 	char reason[ACTION_TEXT_MAX];
+	char release_name[64];		/* of its directory in releases/, or "" */
 	bool has_stack;			/* last_words begin with where it was blocked */
 	char *last_words;		/* up to JOURNAL_LAST_LINES lines of stderr, escaped; owned */
 	char *last_output;		/* what stdout said after them; owned; NULL if last_words is */

@@ -420,8 +420,7 @@ answer_upgrade(struct client *c, const json_t *ids)
 	const json_t *id;
 	size_t i;
 
-	str_addf(
-	    &text, "brood %s has taken over from brood %s", PACKAGE_VERSION, before ? before : "?");
+	str_addf(&text, "upgraded from %s to %s", before ? before : "?", PACKAGE_VERSION);
 	json_array_foreach(ids, i, id)
 	{
 		rpc_add_result(&c->out, id, json_pack("{s:s}", "message", str_text(&text)));

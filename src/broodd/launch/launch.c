@@ -184,9 +184,13 @@ find_directory(struct launch *la, struct err *e)
 	struct stat st;
 
 	la->directory = realpath(la->running ? la->running->directory : name, NULL);
-	if (!la->directory || stat(la->directory, &st) != 0)
-		return explain(
-		    e, err_set_value(e, -errno, "directory = ", name, "%s", strerror(errno)), name);
+	if (!la->directory || stat(la->directory, &st) != 0) {
+		int r = err_set_value(e, -errno, "directory = ", name, "%s", strerror(errno));
+
+		if (r == -ENOENT && strcmp(path_base(name), "current") == 0 && lstat(name, &st) != 0)
+			err_add_hint(e, " (expected before the first deploy)");
+		return explain(e, r, name);
+	}
 	if (!S_ISDIR(st.st_mode))
 		return err_set_value(e, -ENOTDIR, "directory = ", name, "not a directory");
 	return 0;

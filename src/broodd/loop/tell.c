@@ -33,10 +33,27 @@ static const char *const worker_events[WORKER_STATE_MAX] = {
     [WORKER_STOPPING] = "worker_stopping",
 };
 
-/* The optional members of a struct journal_event. Each may be NULL. */
+/* The optional members of a struct journal_event. Each text may be NULL. */
 struct details {
 	const char *release, *summary, *code, *ready_by, *cause;
+	bool is_clean;
 };
+
+/* Returns "old" or "new" if the worker's app has, or has just had, two versions; otherwise "". */
+static const char *
+version_of(const struct loop *l, const struct log_who *who)
+{
+	const struct app *a =
+	    who && who->app && who->pid > 0 && who->generation > 0 && l->core
+	        ? core_find_app(l->core, who->app)
+	        : NULL;
+
+	if (a && a->rollout.to)
+		return who->generation == a->rollout.to->number ? "new" : "old";
+	if (!a || !a->generation || who->generation == a->generation->number)
+		return "";
+	return who->generation > a->generation->number ? "new" : "old";
+}
 
 static void
 record(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
@@ -51,12 +68,14 @@ record(struct loop *l, enum log_level level, const char *event, const struct log
 	    .text = text,
 	    .release = d->release,
 	    .summary = d->summary,
+	    .codes.is_clean = d->is_clean,
 	};
 
 	snprintf(e.event, sizeof(e.event), "%s", event);
 	snprintf(e.codes.code, sizeof(e.codes.code), "%s", d->code ? d->code : "");
 	snprintf(e.codes.ready_by, sizeof(e.codes.ready_by), "%s", d->ready_by ? d->ready_by : "");
 	snprintf(e.codes.cause, sizeof(e.codes.cause), "%s", d->cause ? d->cause : "");
+	snprintf(e.codes.version, sizeof(e.codes.version), "%s", version_of(l, who));
 	if (who && who->app)
 		snprintf(e.app, sizeof(e.app), "%s", who->app);
 	journal_add_event(l->journal, &e);
@@ -201,7 +220,9 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 {
 	enum log_level level = a->note.bad ? LOG_LEVEL_WARN : LOG_LEVEL_INFO;
 	const char *event = note_kind_to_string(a->note.kind), *home = l->options.directory;
-	bool has_failed = a->note.bad && a->note.kind != NOTE_ROLLOUT_WAITING;
+	/* A good release's command fails too, while its database is down. */
+	bool has_failed = a->note.bad && a->note.kind != NOTE_ROLLOUT_WAITING &&
+	                  a->note.kind != NOTE_RELEASE_FAILED;
 	struct details d = {.release = release, .code = note_code_to_string(a->code)};
 	struct log_who who = who_of(a);
 
@@ -215,8 +236,18 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 		tell_about(l, level, event, &who, d, "%s", a->text);
 }
 
+/* Returns true if the worker obeyed a routine stop. A JVM or a shell then exits with 128 plus the signal. */
+static bool
+is_clean_stop(const struct ending *end, int stop_signal)
+{
+	if (!end->expected || end->done || end->cause == CAUSE_LIMIT)
+		return false;
+	return end->signal != 0 ? end->signal == stop_signal
+	                        : end->code == 0 || end->code == 128 + stop_signal;
+}
+
 void
-tell_obituary(struct loop *l, struct obituary *o, const char *release)
+tell_obituary(struct loop *l, struct obituary *o, const char *release, int stop_signal)
 {
 	struct log_who who = {
 	    .app = o->app,
@@ -229,7 +260,7 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	bool with_cause = o->end.expected || o->end.cause == CAUSE_OPERATOR;
 	const struct app *app = core_find_app(l->core, o->app);
 	bool lacks_readiness = !o->end.was_ready && !o->end.done && !(app && app_is_migration(app));
-	char text[ACTION_TEXT_MAX], age[32];
+	char text[ACTION_TEXT_MAX], age[32], summary[64];
 
 	/* Prefer the core's text: it says more about an exec that failed. */
 	if (o->reason[0])
@@ -237,10 +268,18 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	else
 		obituary_cause_text(o, text, sizeof(text));
 	units_format_age_ms(o->end.uptime_us / 1000, age, sizeof(age));
+	if (is_clean_stop(&o->end, stop_signal)) {
+		snprintf(summary, sizeof(summary), "stopped (was up %s)", age);
+		d.summary = summary;
+		d.is_clean = true;
+	}
+	if (has_name(release))
+		snprintf(o->release_name, sizeof(o->release_name), "%s", release_name(release));
 	/* First the record, since hooks take the last words from there. */
 	journal_add_obituary(l->journal, o);
 	tell_about(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who, d,
-	    "%s (after %s%s%s%s)", text, age,
+	    "%s (%s%s %s%s%s%s)", text, d.is_clean ? "a normal stop; " : "",
+	    o->end.expected && !o->end.done ? "was up" : "after", age,
 	    lacks_readiness ? ", never ready" : "", with_cause ? ", " : "",
 	    o->end.done      ? "done"
 	    : with_cause ? cause_to_string(o->end.cause)

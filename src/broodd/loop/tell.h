@@ -24,7 +24,8 @@ void tell_effect(struct loop *l, const char *event, const char *cause, const cha
  * event is about, or NULL. */
 void tell_transition(struct loop *l, const struct action *a, const char *release);
 void tell_note(struct loop *l, const struct action *a, const char *release);
-/* Reports o and adds it to the journal, which takes over its last words and last output. */
-void tell_obituary(struct loop *l, struct obituary *o, const char *release);
+/* Reports o and adds it to the journal, which takes over its last words and last output.
+ * stop_signal: the worker's, or 0 if that is unknown. */
+void tell_obituary(struct loop *l, struct obituary *o, const char *release, int stop_signal);
 
 #endif

@@ -26,6 +26,8 @@ static const struct field event_fields[] = {
     EVENT("code", codes.code, FIELD_TEXT, 0),
     EVENT("ready_by", codes.ready_by, FIELD_TEXT, 0),
     EVENT("cause", codes.cause, FIELD_TEXT, 0),
+    EVENT("clean", codes.is_clean, FIELD_BOOL, 0),
+    EVENT("version", codes.version, FIELD_TEXT, 0),
     EVENT("level", level, FIELD_UINT, 127),
     EVENT("app", app, FIELD_TEXT, 0),
     EVENT("slot", slot, FIELD_INT, 0),
@@ -53,6 +55,7 @@ static const struct field death_fields[] = {
     DEATH("uptime_us", end.uptime_us, FIELD_UINT, NO_MOST),
     DEATH("is_release", is_release, FIELD_BOOL, 0),
     DEATH("has_stack", has_stack, FIELD_BOOL, 0),
+    DEATH("release_name", release_name, FIELD_TEXT, 0),
     DEATH("reason", reason, FIELD_TEXT, 0),
 };
 

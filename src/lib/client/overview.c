@@ -92,6 +92,15 @@ overview_is_stalled(const json_t *worker)
 }
 
 const char *
+overview_app_label(const json_t *app)
+{
+	const char *state = text_of(app, "state");
+
+	return *text_of(app, "next_run") && strcmp(state, "ready") == 0 ? "running"
+	                                                                : term_state_label(state);
+}
+
+const char *
 overview_slot_label(const json_t *app, const json_t *slot)
 {
 	const json_t *worker = json_object_get(slot, "worker");
@@ -99,6 +108,8 @@ overview_slot_label(const json_t *app, const json_t *slot)
 	bool is_resting = strcmp(state, "resting") == 0;
 
 	if (overview_app_is_step(app) && json_is_object(worker))
+		return "running";
+	if (strcmp(state, "serving") == 0 && *text_of(app, "next_run"))
 		return "running";
 	if (strcmp(state, "serving") == 0)
 		return overview_is_stalled(worker) ? "stalled" : "ready";

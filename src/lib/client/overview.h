@@ -28,6 +28,8 @@ bool overview_app_has_failed_run(const json_t *app);
 bool overview_app_is_well(const json_t *app);
 /* Returns true if people should see a worker as stalled. Brief stalls are normal on a busy machine. */
 bool overview_is_stalled(const json_t *worker);
+/* Returns the word that people see for the app's state. It lives as long as the app. */
+const char *overview_app_label(const json_t *app);
 /* Returns the word that people see for the state of one of the app's slots. It lives as long as the slot. */
 const char *overview_slot_label(const json_t *app, const json_t *slot);
 /* Returns true if workers of the app crashed several times in the last minutes, and are still started again. */
