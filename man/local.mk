@@ -17,7 +17,7 @@ manuals = \
 	man/brood-security.7 \
 	man/brood-tutorial.7
 dist_man_MANS += $(manuals)
-EXTRA_DIST += man/manual.css man/status-page.png
+EXTRA_DIST += man/manual.css man/deploys.svg man/status-page.png
 
 # Plain text copies for `brood help TOPIC`. They are not under mandir, which slim container images drop.
 text_manuals = $(manuals:=.txt)

@@ -17,7 +17,7 @@ SHORT_TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stack tests/bench/stall tests/bench/runtime \
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
-	tests/bench/logging tests/bench/node/logging.cjs \
+	tests/bench/logging tests/bench/node/logging.cjs tests/bench/node/deploys.cjs tests/bench/node/deploys-chart.cjs \
 	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
 	tests/soak/project.py tests/soak/tls.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
