@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "broodd/api/command.h"
@@ -432,6 +433,103 @@ START_TEST(an_arrival_hides_no_accept_and_a_move_is_none)
 }
 END_TEST
 
+static void
+read_period(uv_handle_t *h, void *period_ms)
+{
+	struct itimerspec timer;
+	int fd;
+
+	if (h->type == UV_POLL && uv_fileno(h, &fd) == 0 && timerfd_gettime(fd, &timer) == 0)
+		*(long *)period_ms = timer.it_interval.tv_nsec / 1000000;
+}
+
+/* Only a tick of 20 ms wakes the loop, and no client does. */
+static bool
+is_resting(struct fake_loop *x)
+{
+	long period_ms = 0;
+
+	uv_walk(&x->l.uv, read_period, &period_ms);
+	return period_ms == 20 && count_polls() == 1;
+}
+
+static unsigned looks_due;
+
+static bool
+has_looked(struct fake_loop *x)
+{
+	return x->looks >= looks_due;
+}
+
+static bool
+rests_after(unsigned looks)
+{
+	looks_due = f.looks + looks;
+	ck_assert(fake_loop_run(&f, has_looked, 4 * FAKE_LONG_MS));
+	return is_resting(&f);
+}
+
+/* Leaves one worker, with one client in its queue. */
+static void
+begin_rest(void)
+{
+	f.app.alive = 1;
+	for (unsigned i = 1; i < FAKE_SLOTS; i++)
+		be(i, WORKER_DEAD);
+	(void)fake_loop_connect(&f, 0, 0);
+	ck_assert(!rests_after(2));
+	f.app.accepted_us++;
+	ck_assert(rests_after(1));
+}
+
+/* In slow mode, a queue of constant length gets a tick of 500 ms after 250 looks. */
+START_TEST(a_single_worker_is_sampled_every_20_ms_until_it_is_idle)
+{
+	begin_rest();
+	ck_assert(rests_after(260));
+	accept_first();
+	fall_asleep();
+	(void)fake_loop_connect(&f, 0, 0);
+	ck_assert(comes_to(0, 0, 1));
+	ck_assert(is_resting(&f));
+}
+END_TEST
+
+START_TEST(a_growing_queue_ends_the_rest_until_it_moves)
+{
+	begin_rest();
+	accept_first();
+	for (int i = 0; i < 3; i++)
+		(void)fake_loop_connect(&f, 0, 0);
+	ck_assert(!rests_after(3));
+	accept_first();
+	ck_assert(rests_after(1));
+}
+END_TEST
+
+enum { BY_RELOAD, BY_STALL, BY_CHECK, BY_UNREAD_SEAT, BY_AUTOSCALING, BY_MAX };
+
+START_TEST(the_rest_ends_when_samples_matter)
+{
+	begin_rest();
+	if (_i == BY_RELOAD) {
+		f.app.alive++;
+		be(1, WORKER_STARTING);
+	} else if (_i == BY_STALL) {
+		be(0, WORKER_STALLED);
+	} else if (_i == BY_CHECK) {
+		queues_check(&f.l, "web", 0, 0, 1);
+	} else if (_i == BY_UNREAD_SEAT) {
+		(void)fake_loop_connect(&f, 0, 1);
+	} else {
+		f.generation.most_workers = 2;
+	}
+	ck_assert(!rests_after(1));
+	f.app.accepted_us++;
+	ck_assert(!rests_after(1));
+}
+END_TEST
+
 static const struct action rescue_2 = {.kind = ACTION_REDISTRIBUTE, .app = "web", .slot = 2};
 
 static void
@@ -534,6 +632,9 @@ add_tests(TCase *tcase)
 	tcase_add_test(tcase, unsteered_apps_are_watched_while_nobody_serves);
 	tcase_add_test(tcase, a_full_queue_without_a_worker_wakes_nobody);
 	tcase_add_test(tcase, an_arrival_hides_no_accept_and_a_move_is_none);
+	tcase_add_test(tcase, a_single_worker_is_sampled_every_20_ms_until_it_is_idle);
+	tcase_add_test(tcase, a_growing_queue_ends_the_rest_until_it_moves);
+	tcase_add_loop_test(tcase, the_rest_ends_when_samples_matter, 0, BY_MAX);
 	tcase_add_test(tcase, an_app_may_go_while_its_queue_is_full);
 	tcase_add_loop_test(tcase, R4_a_rescued_queue_goes_to_workers_that_are_ready, 0, 2);
 	tcase_add_test(tcase, R4_a_queue_that_cannot_be_given_away_stays);

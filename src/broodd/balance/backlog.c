@@ -227,6 +227,7 @@ mark(struct backlog *o, const struct worker *w)
 	o->seats[at].is |= SEAT_HELD;
 	if (!worker_serves(w) || w->has_epollset)
 		return;
+	o->has_one_worker = w->app->alive == 1 && w->state == WORKER_READY;
 	o->seats[at].is |= SEAT_SERVED | (progress_may_stall_soon(w) ? SEAT_TIMED : 0);
 	if (w->state == WORKER_READY || !w->serving.stall_logged) {
 		o->seats[at].is |= SEAT_TAKES;
@@ -303,7 +304,7 @@ backlog_settle(struct backlog *o, const struct launch *launches, const struct ap
 		return false;
 	if (reserve_slots(o, a->slots_len) < 0)
 		return false;
-	o->any_takes = false;
+	o->any_takes = o->has_one_worker = false;
 	for (size_t i = 0; i < 2 * o->slots_len; i++)
 		o->seats[i].is = 0;
 	mark_workers(o, a);
@@ -386,6 +387,16 @@ forget_accepted(struct seat *s)
 		s->left = s->len;
 }
 
+/* Several arrivals between two looks count as one, so they can hide the progress of an overloaded worker. */
+static void
+track_growth(struct seat *s)
+{
+	if (s->accepted > 0 || s->len_before == 0)
+		s->may_hide_accepts = false;
+	else if (s->len > s->len_before)
+		s->may_hide_accepts = true;
+}
+
 /* Reads and resets the arrivals. They matter only at a queue that the last look found occupied. */
 static void
 take_arrivals(struct backlog *o, bool are_new)
@@ -441,6 +452,8 @@ backlog_look(struct backlog *o, bool *ret_takes)
 
 		forget_accepted(&s[0]);
 		forget_accepted(&s[1]);
+		track_growth(&s[0]);
+		track_growth(&s[1]);
 		len = backlog_clients(&s[0], s[0].len) + backlog_clients(&s[1], s[1].len);
 		if (len > o->slots[i].most)
 			o->slots[i].most = len;
@@ -455,6 +468,18 @@ backlog_can_wait(const struct backlog *o)
 		if (s->len > 0 && (s->is & (SEAT_SERVED | SEAT_TIMED)) != SEAT_SERVED)
 			return false;
 	return o->waiting > 0;
+}
+
+bool
+backlog_can_rest(const struct backlog *o)
+{
+	if (!o->has_one_worker)
+		return false;
+	/* The timeout of a queued health check counts the accepts ahead of it. */
+	for (const struct seat *s = o->seats; s < o->seats + 2 * o->slots_len; s++)
+		if (s->len > 0 && (!(s->is & SEAT_SERVED) || s->may_hide_accepts || s->checks > 0))
+			return false;
+	return true;
 }
 
 size_t
