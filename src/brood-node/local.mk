@@ -2,6 +2,8 @@
 # uses only libc and no sanitizer. Node.js provides the other symbols, including those of libuv.
 bindexec_LTLIBRARIES += brood-node.la
 brood_node_la_SOURCES = \
+	src/brood-node/acceptorder.c \
+	src/brood-node/acceptorder.h \
 	src/brood-node/addon.c \
 	src/lib/util/loopwatch.c \
 	src/lib/util/procfs.c

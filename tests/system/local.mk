@@ -131,6 +131,7 @@ long_plain_system_tests = \
 	tests/system/043-screen.bats \
 	tests/system/165-node-metrics.bats \
 	tests/system/166-node-single.bats \
+	tests/system/167-node-accept-order.bats \
 	tests/system/005-hello.bats \
 	tests/system/212-own-port-keys.bats \
 	tests/system/222-page.bats \
@@ -193,6 +194,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/stopping \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
+	tests/system/programs/accept-order.cjs \
 	tests/system/programs/addresswalk.py \
 	tests/system/programs/asio_server.cc \
 	tests/system/programs/attempt.py \
