@@ -28,22 +28,6 @@ read_proc_file(pid_t pid, const char *name, char *buf, size_t size)
 	return proc_read_small(path, buf, size);
 }
 
-/* In a container, the same path is another file. NSpid has a column for each nested PID namespace. */
-static bool
-is_in_container(pid_t pid)
-{
-	static const char label[] = "\nNSpid:\t";
-	char status[4096];
-	const char *at = read_proc_file(pid, "status", status, sizeof(status)) > 0
-	                     ? strstr(status, label)
-	                     : NULL;
-
-	if (!at)
-		return false;
-	at += strlen(label);
-	return at[strcspn(at, "\t\n")] == '\t';
-}
-
 /* Returns supervisord's own arguments, or NULL for any other program. */
 static char *const *
 skip_to_arguments(char *const *argv)
@@ -149,7 +133,8 @@ check_process(void *arg, pid_t pid)
 	for (ssize_t at = 0; at < len; at += (ssize_t)strlen(line + at) + 1)
 		words_add(&argv, line + at);
 	args = argv.len > 0 ? skip_to_arguments(argv.items) : NULL;
-	if (args && !is_in_container(pid) && is_running_file(pid, args, s->file))
+	/* In a container, the same path is another file. */
+	if (args && !proc_is_in_container(pid) && is_running_file(pid, args, s->file))
 		s->found = pid;
 	words_free(&argv);
 }

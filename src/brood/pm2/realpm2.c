@@ -13,22 +13,6 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
-/* NSpid has one number for each nested PID namespace. Unlike ns/pid, every user can read it. */
-static bool
-is_in_container(pid_t pid)
-{
-	bool is_nested = false;
-	struct procfs status;
-	const char *line;
-
-	(void)procfs_open(&status, pid, "status");
-	while ((line = procfs_next_line(&status)))
-		if (word_begins(line, "NSpid:"))
-			is_nested = strchr(line, '\t') != strrchr(line, '\t');
-	procfs_close(&status);
-	return is_nested;
-}
-
 /* The title is "PM2 v7.0.4: God Daemon (/root/.pm2)". */
 static void
 add_if_daemon(void *out, pid_t pid)
@@ -37,7 +21,8 @@ add_if_daemon(void *out, pid_t pid)
 	char title[256];
 
 	if (procfs_read(pid, "cmdline", title, sizeof(title)) <= 0 ||
-	    !word_begins(title, "PM2 v") || !strstr(title, ": God Daemon") || is_in_container(pid))
+	    !word_begins(title, "PM2 v") || !strstr(title, ": God Daemon") ||
+	    proc_is_in_container(pid))
 		return;
 	str_addf(&text, "pid %d, %s", (int)pid, title);
 	words_add(out, str_text(&text));

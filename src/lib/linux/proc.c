@@ -191,6 +191,23 @@ proc_is_stopped(pid_t pid)
 	return procfs_stat(pid, &st) == 0 && (st.state == 'T' || st.state == 't');
 }
 
+/* NSpid has one number for each nested PID namespace. Unlike ns/pid, every user can read it. */
+bool
+proc_is_in_container(pid_t pid)
+{
+	static const char label[] = "NSpid:";
+	bool is_nested = false;
+	struct procfs status;
+	const char *line;
+
+	(void)procfs_open(&status, pid, "status");
+	while ((line = procfs_next_line(&status)))
+		if (strncmp(line, label, strlen(label)) == 0)
+			is_nested = strchr(line, '\t') != strrchr(line, '\t');
+	procfs_close(&status);
+	return is_nested;
+}
+
 bool
 proc_is_dying(pid_t pid)
 {

@@ -48,6 +48,8 @@ bool proc_has_handler(pid_t pid, int signal);
 bool proc_has_default_action(pid_t pid, int signal);
 /* Returns true if the main thread of process pid is stopped, by a signal or a debugger. */
 bool proc_is_stopped(pid_t pid);
+/* Returns true if process pid is in a PID namespace below that of /proc, and false if that cannot be seen. */
+bool proc_is_in_container(pid_t pid);
 /* Whether the environment that process pid was started with has exactly "name=value".
  * 1, 0, or a negative errno (gone, not ours, no /proc). */
 int proc_environ_has(pid_t pid, const char *name, const char *value);
