@@ -10,6 +10,7 @@
 #include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "lib/proto/foreign.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -183,6 +184,27 @@ environment_make(const struct conf_app *conf, char *const *from, const struct cr
 	}
 	*ret = env;
 	return 0;
+}
+
+void
+environment_list_withheld(const struct conf_app *conf, char *const *from, struct words *out)
+{
+	struct environment all = {0}, given;
+
+	if (environment_make(conf, from, NULL, &given) < 0) {
+		out->failed = true;
+		return;
+	}
+	copy_from(&all, from, true);
+	for (size_t i = 0; i < all.len; i++) {
+		size_t len = strcspn(all.vars[i], "=");
+
+		if (!find(&given, all.vars[i], len))
+			words_add_n(out, all.vars[i], len);
+	}
+	out->failed |= all.failed;
+	environment_done(&all);
+	environment_done(&given);
 }
 
 void
