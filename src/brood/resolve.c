@@ -91,6 +91,23 @@ narrow_to_program(const struct cli *cli, const struct project *p, struct target 
 	return n > 0;
 }
 
+/* The project has no master, but another file has. Most commands only name that master in their error, so
+ * that none of them changes what the user did not choose. */
+static void
+offer_neighbor(const struct cli *cli, const struct project_neighbor *n, struct target *t)
+{
+	if (n->is_substitute && (cli->verb->find & FIND_SUBSTITUTE)) {
+		cli_hint(cli,
+		    "(showing the instance \"%s\", which runs %s; `brood -i %s COMMAND` reaches it)",
+		    n->instance, n->file, n->instance);
+		t->instance_name = target_keep(t, n->instance);
+		t->kind = RESOLVED_NOTHING;
+	} else {
+		t->neighbor_name = target_keep(t, n->instance);
+		t->neighbor_file = target_keep(t, n->file);
+	}
+}
+
 /* Limits the target to the project, unless the name is not one of its apps. Without a name, the usual rules
  * choose among several instances of one file, unless the command would then clear every log. Returns 0, or -1 with f. */
 static int
@@ -121,6 +138,8 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 		t->hidden = p.hidden;
 		p.hidden = (struct failure){0};
 		t->kind = p.instance ? RESOLVED_NOTHING : RESOLVED_NEW;
+		if (p.neighbor.instance)
+			offer_neighbor(cli, &p.neighbor, t);
 	}
 	project_done(&p);
 	mem_free(file);
@@ -272,6 +291,11 @@ target_explain(const struct target *t, struct failure *f)
 		    s->name);
 	else if (t->kind == RESOLVED_NEW && t->hidden.exit_code)
 		failure_set(f, t->hidden.exit_code, "%s", str_text(&t->hidden.text));
+	else if (t->kind == RESOLVED_NEW && t->neighbor_name)
+		failure_set(f, CLI_NO_MASTER,
+		    "no master is running for %s, but the instance \"%s\" runs %s: "
+		    "`brood -i %s COMMAND` reaches that one, and `brood deploy` starts this project",
+		    t->file, t->neighbor_name, t->neighbor_file, t->neighbor_name);
 	else if (t->kind == RESOLVED_NEW)
 		failure_set(f, CLI_NO_MASTER,
 		    "no master is running for %s: `brood deploy` starts it, and -i NAME chooses "

@@ -34,6 +34,7 @@ struct target {
 	const char *release_file, *release_directory;
 	struct failure
 	    hidden; /* RESOLVED_NEW: has an exit code if another user may be running it */
+	const char *neighbor_name, *neighbor_file; /* RESOLVED_NEW: see struct project_neighbor */
 	const struct rundir_places *places; /* where its master is; NULL: where all are */
 	const char *instance_name; /* only this instance counts */
 	struct instance instance; /* has a client if exactly one master that answers is meant */

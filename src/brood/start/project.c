@@ -348,6 +348,29 @@ note_hidden(struct project *p, const struct instance_list *l)
 		    p->file, l->closed);
 }
 
+static bool
+is_process_1(const struct instance *in)
+{
+	return number_of(in->status, "pid") == 1;
+}
+
+static void
+note_neighbor(struct project *p, struct instance_list *l)
+{
+	struct instance *last = NULL, *found = instance_list_count(l, &last) == 1 ? last : NULL;
+	struct project_neighbor *n = &p->neighbor;
+
+	for (size_t i = 0; i < l->len; i++)
+		if (is_process_1(&l->items[i]))
+			found = &l->items[i];
+	if (!found || !(n->file = project_file_of(found)))
+		return;
+	n->instance = mem_strdup(found->name);
+	for (size_t i = 0; is_process_1(found) && i < p->apps.len; i++)
+		if (target_find_app(found->status, p->apps.items[i], NULL))
+			n->is_substitute = true;
+}
+
 /* Takes the only candidate as the project's instance, and frees c. */
 static void
 choose(struct project *p, struct candidates *c)
@@ -422,8 +445,10 @@ project_open(const struct cli *cli, const char *file, struct project *ret)
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
 		if (s->is_file && (!cli->instance_name || strcmp(cli->instance_name, s->name) == 0))
 			consider(&c, ret, s->name, s->command, &s->apps);
-	if (c.fit == FIT_NONE)
+	if (c.fit == FIT_NONE) {
 		doubt_silent(ret, &running, &saved);
+		note_neighbor(ret, &running);
+	}
 	choose(ret, &c);
 	saved_list_done(&saved);
 	instance_list_done(&running);
@@ -436,6 +461,8 @@ project_done(struct project *p)
 	conf_unref(p->conf);
 	words_free(&p->apps);
 	mem_free(p->instance);
+	mem_free(p->neighbor.instance);
+	mem_free(p->neighbor.file);
 	failure_done(&p->doubt);
 	failure_done(&p->hidden);
 }

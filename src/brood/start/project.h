@@ -21,6 +21,12 @@ struct target;
 #define PROJECT_FILE         "./brood.conf"
 #define PROJECT_DEFAULT_NAME "brood" /* of the instance of a brood.conf */
 
+/* A master that runs another file, and that the user may mean: process 1, or else the only one. */
+struct project_neighbor {
+	char *instance, *file; /* NULL if there is none */
+	bool is_substitute; /* it is process 1 and has an app of the project, as with a ConfigMap */
+};
+
 /* A file, and what is known of its instance. */
 struct project {
 	const char *file;
@@ -31,6 +37,7 @@ struct project {
 	struct failure
 	    doubt; /* has an exit code if several masters may be meant, or a silent one */
 	bool has_several;
+	struct project_neighbor neighbor; /* only if the project has no instance */
 	struct failure
 	    hidden; /* has an exit code if there may be a master that the user cannot see */
 };
