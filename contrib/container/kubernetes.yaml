@@ -1,5 +1,5 @@
-# An app in three pods, each with brood as PID 1, behind one Service. The README in this directory
-# explains the probes and timeouts.
+# An app in three pods, each with brood as PID 1, behind one Service. It goes with app/brood.conf, and
+# brood-deploy(7) explains the probes and timeouts.
 #
 #	kubectl apply -f kubernetes.yaml
 apiVersion: apps/v1
@@ -36,12 +36,15 @@ spec:
       containers:
         - name: web
           image: web:1
+          # After a crash, "kubectl describe pod" shows the end of the log, which has the cause.
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - name: http
               containerPort: 8080
             - name: state
               containerPort: 9180
-          # Waits up to a minute for every worker of every app, so a broken release replaces no pod.
+          # Waits up to a minute for every worker of every app, so a release that fails the "ready" check
+          # in brood.conf replaces no pod. Without that key, a release only has to listen.
           startupProbe:
             httpGet:
               path: /readyz
@@ -57,8 +60,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3
-          # Restart the pod only if the master hangs. Without [http] in brood.conf:
-          # exec: {command: [brood, ping]}
+          # Restart the pod only if the master hangs. A hung worker needs "watchdog" or "probe" in brood.conf.
+          # Without [http] in brood.conf:
+          # exec: {command: [brood, -i, brood, ping]}
           livenessProbe:
             httpGet:
               path: /livez
@@ -71,10 +75,12 @@ spec:
             preStop:
               exec:
                 command: ["sleep", "5"]
-          # "workers = auto" is one worker for each CPU of the limit.
+          # "workers = auto" is one worker for each CPU of the limit, or of the node if there is no limit.
+          # With cgroup v2, reaching the memory limit kills all the workers, so set "max_memory" in brood.conf.
+          # The requests let the four pods of a rollout fit on a node with two CPUs.
           resources:
             requests:
-              cpu: "1"
+              cpu: 250m
               memory: 256Mi
             limits:
               cpu: "2"

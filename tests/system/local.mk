@@ -101,6 +101,7 @@ long_plain_system_tests = \
 	tests/system/306-outages.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/232-recipes-hosts.bats \
+	tests/system/300-pods.bats \
 	tests/system/110-ring.bats \
 	tests/system/249-installed-commands.bats \
 	tests/system/205-stack-django.bats \
