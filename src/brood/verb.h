@@ -112,7 +112,7 @@ enum verb_find {
 	FIND_ONE_INSTANCE = 1 << 3, /* it is an error if several instances run the project's file */
 	FIND_ALL_AT_ONCE = 1 << 4, /* the handler gets all named apps, linked by target.next */
 	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
-	FIND_SUBSTITUTE = 1 << 6, /* process 1 may run the project's apps from another file */
+	FIND_SUBSTITUTE = 1 << 6, /* PID 1 may run the project's apps from another file */
 };
 
 /* How a command treats a PM2 or supervisord file that is given instead of an app name. */

@@ -1,9 +1,9 @@
-# brood as process 1, with the configuration that contrib/container teaches.
+# brood as PID 1, with the configuration that contrib/container teaches.
 
 load ../lib/common
 load ../lib/state
 
-# start_pod [NAME=VALUE...] COMMAND...: runs the command as process 1, without the variables of the test's shell.
+# start_pod [NAME=VALUE...] COMMAND...: runs the command as PID 1, without the variables of the test's shell.
 start_pod() {
 	local name kept=()
 
@@ -136,7 +136,7 @@ END
 	stop_pod
 }
 
-@test "process 1 names the variables that it withholds once, without their values" {
+@test "PID 1 names the variables that it withholds once, without their values" {
 	write_conf < <(idle_app chosen 'inherit_env = no' && idle_app web && idle_app mail)
 	start_pod HOSTNAME=pod {A,B,C,D,E}=hunter2 broodd
 	[[ $(ctl events --json) == *variables_withheld* ]]
@@ -148,14 +148,14 @@ END
 	run ! logged hunter2
 }
 
-@test "process 1 is quiet about variables if each app sets inherit_env" {
+@test "PID 1 is quiet about variables if each app sets inherit_env" {
 	write_conf < <(idle_app web 'inherit_env = no' && idle_app mail 'inherit_env = yes')
 	start_pod SECRET=hunter2 broodd
 	stop_pod
 	run ! logged inherit_env
 }
 
-@test "process 1 is quiet about variables that the app gets, or that the user did not set" {
+@test "PID 1 is quiet about variables that the app gets, or that the user did not set" {
 	# shellcheck disable=SC2016 # brood expands it
 	write_conf < <(idle_app web '[env:web]' 'SECRET = ${SECRET}')
 	start_pod SECRET=hunter2 LANG=C HOSTNAME=pod container=podman KUBERNETES_PORT=443 bash -c 'exec broodd'
@@ -172,8 +172,8 @@ END
 	run -0 in_pod brood why
 	[[ $output == *"$CONF"*'`brood -i brood COMMAND`'*web* ]]
 	in_pod brood why web --json | json_holds '.app == "web"'
-	for verb in status reload ping; do
-		run_failing in_pod brood "$verb"
+	for command in status reload ping; do
+		run_failing in_pod brood "$command"
 		[[ $output == *"$CONF"*'`brood -i brood COMMAND`'* ]]
 	done
 	ctl status --json | json_holds '.apps[0].generation == 1'
@@ -185,7 +185,7 @@ END
 	stop_pod
 }
 
-@test "a master that is not process 1 is quiet about variables, and is only named from another project" {
+@test "a master that is not PID 1 is quiet about variables, and is only named from another project" {
 	write_conf < <(idle_app web)
 	SECRET=hunter2 start_master
 	mkdir app

@@ -349,7 +349,7 @@ note_hidden(struct project *p, const struct instance_list *l)
 }
 
 static bool
-is_process_1(const struct instance *in)
+is_pid_1(const struct instance *in)
 {
 	return number_of(in->status, "pid") == 1;
 }
@@ -361,12 +361,12 @@ note_neighbor(struct project *p, struct instance_list *l)
 	struct project_neighbor *n = &p->neighbor;
 
 	for (size_t i = 0; i < l->len; i++)
-		if (is_process_1(&l->items[i]))
+		if (is_pid_1(&l->items[i]))
 			found = &l->items[i];
 	if (!found || !(n->file = project_file_of(found)))
 		return;
 	n->instance = mem_strdup(found->name);
-	for (size_t i = 0; is_process_1(found) && i < p->apps.len; i++)
+	for (size_t i = 0; is_pid_1(found) && i < p->apps.len; i++)
 		if (target_find_app(found->status, p->apps.items[i], NULL))
 			n->is_substitute = true;
 }

@@ -21,10 +21,10 @@ struct target;
 #define PROJECT_FILE         "./brood.conf"
 #define PROJECT_DEFAULT_NAME "brood" /* of the instance of a brood.conf */
 
-/* A master that runs another file, and that the user may mean: process 1, or else the only one. */
+/* A master that runs another file, and that the user may mean: PID 1, or else the only one. */
 struct project_neighbor {
 	char *instance, *file; /* NULL if there is none */
-	bool is_substitute; /* it is process 1 and has an app of the project, as with a ConfigMap */
+	bool is_substitute; /* it is PID 1 and has an app of the project, as with a ConfigMap */
 };
 
 /* A file, and what is known of its instance. */
