@@ -2,8 +2,8 @@
 // background, so that it is legible on light and dark pages.
 'use strict';
 
-const LEFT = 104, RIGHT = 112, TOP = 38, BOTTOM = 30;
-const ROW_HEIGHT = 36, BAR_HEIGHT = 26, LEGEND_WIDTH = 180;
+const LEFT = 116, RIGHT = 116, TOP = 38, BOTTOM = 30;
+const ROW_HEIGHT = 36, BAR_HEIGHT = 26, LEGEND_WIDTH = 196;
 const INK = '#1f2328';
 const ANSWERS = [
 	{answer: 'first', color: '#b6d7f2', label: 'first release answers'},
