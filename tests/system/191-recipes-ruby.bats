@@ -31,3 +31,14 @@ setup() {
 	need unicorn
 	COPIES=2 server_life unicorn 1
 }
+
+@test "rails: the configuration is valid, and draws no warning" {
+	cp -R "$TESTS_DIR/../contrib/recipes/rails" project
+	chmod -R u+w project
+	mkdir bin
+	ln -s /bin/true bin/bundle
+	ln -s app project/current
+	install -m 600 /dev/null project/production.env
+	PATH=$PWD/bin:$PATH run -0 brood check -c project/brood.conf
+	[[ $output != *warn* ]]
+}

@@ -1,0 +1,5 @@
+class CountWordsJob < ActiveJob::Base
+  def perform(note)
+    note.update!(words: note.text.split.size)
+  end
+end
