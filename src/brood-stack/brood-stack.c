@@ -10,6 +10,7 @@
  * For a sandboxed worker, descriptor 3 is a file to which the master copies the worker's output.
  */
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,9 +98,9 @@ choose_thread(pid_t pid, json_t *threads, const pid_t *running)
 	return first;
 }
 
-/* Returns NULL for a shell that only wraps another process. */
+/* Returns NULL for a shell that only wraps another process. *has_real_target: as kernelwait_add() returns. */
 static json_t *
-inspect_process(struct inspection in, const char *known_call)
+inspect_process(struct inspection in, const char *known_call, bool *has_real_target)
 {
 	const char *state = kernel_state(in.pid);
 	char command[32];
@@ -126,7 +127,7 @@ inspect_process(struct inspection in, const char *known_call)
 	if (!tid && *in.state)
 		tid = in.pid;
 	if (strcmp(in.state, "idle") != 0)
-		kernelwait_add(o, in.pid, tid, known_call, *in.state != '\0');
+		*has_real_target = kernelwait_add(o, in.pid, tid, known_call, *in.state != '\0');
 	if (strcmp(kernel_state(in.pid), "gone") == 0 && !first_thread(o))
 		state = "gone";
 	else if (*in.state)
@@ -152,6 +153,31 @@ rank_process(const json_t *process)
 	return rank + (strcmp(state, "running") == 0 ? 100 : 0) - (strcmp(state, "idle") == 0);
 }
 
+/* Returns true if the process has a child that runs the same program. */
+static bool
+has_forked_itself(pid_t pid)
+{
+	char own[PATH_MAX], other[PATH_MAX];
+	pid_t children[PROCESSES_MAX];
+	int n = proc_children_of(pid, 0, children, PROCESSES_MAX);
+
+	if (procfs_readlink(pid, "exe", own, sizeof(own)) <= 0)
+		return false;
+	for (int i = 0; i < n; i++)
+		if (procfs_readlink(children[i], "exe", other, sizeof(other)) > 0 &&
+		    strcmp(own, other) == 0)
+			return true;
+	return false;
+}
+
+/* The parent of a prefork server always waits, on a pipe or for a signal, whatever its children are doing. */
+static bool
+is_idle_parent(const json_t *process, pid_t pid, bool has_real_target)
+{
+	return strcmp(text_of(process, "state"), "waiting") == 0 && !first_thread(process) &&
+	       !has_real_target && has_forked_itself(pid);
+}
+
 static void
 insert_by_rank(json_t *list, json_t *process)
 {
@@ -167,7 +193,7 @@ main(int argc, char **argv)
 {
 	struct inspection in = {.dump = {.keep = THREADS_MAX}};
 	pid_t family[PROCESSES_MAX];
-	json_t *list;
+	json_t *list, *parents;
 	int n, r;
 
 	if (argc < 5 || (family[0] = (pid_t)strtol(argv[1], NULL, 10)) <= 0) {
@@ -182,10 +208,18 @@ main(int argc, char **argv)
 	in.deadline_us = clock_now_us() + TOTAL_US;
 	n = proc_descendants(family[0], family + 1, PROCESSES_MAX - 1);
 	list = json_array();
+	parents = json_array();
 	for (int i = 0; i == 0 || i <= n; i++) {
+		bool has_real_target = false;
+		json_t *process;
+
 		in.pid = family[i];
-		insert_by_rank(list, inspect_process(in, i == 0 ? argv[4] : ""));
+		process = inspect_process(in, i == 0 ? argv[4] : "", &has_real_target);
+		insert_by_rank(
+		    is_idle_parent(process, in.pid, has_real_target) ? parents : list, process);
 	}
+	(void)json_array_extend(list, parents);
+	json_decref(parents);
 	r = json_dumpf(list, stdout, JSON_COMPACT);
 	json_decref(list);
 	return r == 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

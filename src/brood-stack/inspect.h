@@ -49,7 +49,8 @@ void inspect_feed(struct inspection *in, const char *dump);
 /* kernelwait.c: adds "syscall", "target" and "wchan" to process, for a thread that is waiting in the kernel.
  * With tid 0 it picks a thread that waits for a file or socket, or else the main one. known_call is the
  * content of /proc/PID/syscall for use if that file cannot be read, or "". With is_blocked (its event loop is not
- * idle), epoll_wait(2) means that the process is waiting for its child. */
-void kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bool is_blocked);
+ * idle), epoll_wait(2) means that the process is waiting for its child. Returns true if the target is a file or a
+ * network socket, rather than a pipe or a child. */
+bool kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bool is_blocked);
 
 #endif

@@ -159,7 +159,8 @@ add_inet_socket(struct str *out, pid_t pid, ino_t inode, const char *table)
 	return true;
 }
 
-static void
+/* Returns true for a file or a network socket. */
+static bool
 add_descriptor(struct str *out, pid_t pid, int fd)
 {
 	static const char *const tables[] = {"net/tcp", "net/tcp6", "net/udp", "net/udp6"};
@@ -171,11 +172,12 @@ add_descriptor(struct str *out, pid_t pid, int fd)
 	inode = procfs_socket_inode(link);
 	for (size_t i = 0; inode != 0 && i < sizeof(tables) / sizeof(*tables); i++)
 		if (add_inet_socket(out, pid, inode, tables[i]))
-			return;
+			return true;
 	if (link[0] == '/')
 		str_add(out, link);
 	else
 		str_addf(out, "descriptor %d%s%s", fd, *link ? ", " : "", link);
+	return link[0] == '/';
 }
 
 static bool
@@ -198,7 +200,8 @@ add_child(struct str *out, pid_t pid)
 		    (int)strcspn(name, "\n"), name);
 }
 
-static void
+/* Returns true for a file or a network socket. */
+static bool
 add_target(struct str *out, pid_t pid, const struct wait *w, bool is_blocked)
 {
 	enum target target = w->call->target;
@@ -206,22 +209,24 @@ add_target(struct str *out, pid_t pid, const struct wait *w, bool is_blocked)
 	struct pollfd polled = {0};
 
 	if (target == FD)
-		add_descriptor(out, pid, (int)w->args[0]);
-	else if ((target == PATH || target == PATH_AT) &&
-	         read_memory(pid, w->args[target == PATH_AT], path, sizeof(path) - 1))
+		return add_descriptor(out, pid, (int)w->args[0]);
+	if (target == POLLED && w->args[1] == 1 &&
+	    read_memory(pid, w->args[0], &polled, sizeof(polled)))
+		return add_descriptor(out, pid, polled.fd);
+	if ((target == PATH || target == PATH_AT) &&
+	    read_memory(pid, w->args[target == PATH_AT], path, sizeof(path) - 1))
 		str_add(out, path);
-	else if (target == POLLED && w->args[1] == 1 &&
-	         read_memory(pid, w->args[0], &polled, sizeof(polled)))
-		add_descriptor(out, pid, polled.fd);
 	else if (target == CHILD || (target == EPOLL && is_blocked))
 		add_child(out, pid);
+	return *path != '\0';
 }
 
-void
+bool
 kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bool is_blocked)
 {
 	struct str target = {0}, shown = {0};
 	char name[32], wchan[128];
+	bool is_real;
 	struct wait w;
 
 	tid = tid > 0 ? tid : pick_thread(pid);
@@ -230,12 +235,13 @@ kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bo
 	if (procfs_read(pid, name, wchan, sizeof(wchan)) > 1)
 		(void)json_object_set_new(process, "wchan", json_shown(wchan));
 	if (!w.call)
-		return;
+		return false;
 	(void)json_object_set_new(process, "syscall", json_shown(w.call->name));
-	add_target(&target, pid, &w, is_blocked);
+	is_real = add_target(&target, pid, &w, is_blocked);
 	str_add_escaped(&shown, str_text(&target), target.len);
 	if (shown.len > 0)
 		(void)json_object_set_new(process, "target", json_shown(shown.data));
 	str_free(&target);
 	str_free(&shown);
+	return is_real;
 }

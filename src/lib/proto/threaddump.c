@@ -459,6 +459,9 @@ threaddump_is_stuck_in_kernel(const json_t *process)
 
 	if (strcmp(state, "blocked") == 0)
 		return true;
+	/* Ruby's main thread polls an eventfd while it waits for the other threads. */
+	if (strstr(member_text(process, "target"), "anon_inode:"))
+		return false;
 	return strcmp(state, "waiting") == 0 && !matches_any(call, idle) &&
 	       (*member_text(process, "target") || strstr(call, "nanosleep"));
 }
