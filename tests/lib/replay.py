@@ -32,7 +32,7 @@ PROSE = {"failure", "hint", "message", "reason", "summary", "text", "why"}
 CIPHER = {c: c + 0x100 for c in range(ord(" "), ord("~") + 1)}
 DECIPHER = {secret: plain for plain, secret in CIPHER.items()}
 NOT_PROSE = re.compile(r"(\w+\.\d+|\d+)")  # slot names and numbers
-DURATION = re.compile(r"\d+ ms|[\d.]+s\b")
+DURATION = re.compile(r"\d+ ?ms|(\d+m)?[\d.]+s\b")
 
 
 def scramble(value: object, key: str = "") -> object:

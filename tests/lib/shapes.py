@@ -73,7 +73,8 @@ SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat":
         "taken_over": COUNT, "next": maybe(WORKER), "leaving": List(WORKER)}
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
 FINDINGS = List({
-    "kind": one_of("not_ready failed_run failed_migration few_descriptors stalled crashes_often http_errors "
+    "kind": one_of("silent_peer not_ready failed_run "
+                   "failed_migration few_descriptors stalled crashes_often http_errors "
                    "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check "
                    "failed_check"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
@@ -92,7 +93,9 @@ DETAILS = {
     "unix_clients?": {"connected": COUNT, "queued": COUNT}, "watch?": {"time": TIME, "count": COUNT, "text": TEXT},
     "last_error?": LOGGED, "log": List(LOGGED), "clients?": CLIENTS,
     "peers?": Map({"connections": COUNT, "connecting?": COUNT, "received_ms_ago?": COUNT,
-                   "longest_silence_ms?": COUNT}),
+                   "longest_silence_ms?": COUNT, "unanswered?": COUNT, "unused?": COUNT, "waited_ms?": COUNT,
+                   "unread_ms?": COUNT}),
+    "master_killed?": {"time": TIME, "text": TEXT},
     "primary_skipped?": BOOL,
     "lost_message?": {"age_ms": COUNT, "text": TEXT},
     "oom_kill?": {"time": TIME, "count": COUNT}, "max_cpu?": {"throttled_ms": COUNT, "uptime_ms": COUNT},
@@ -121,6 +124,7 @@ APP = {
                             "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL,
                             "with_other_apps?": BOOL}),
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
+    "silent_peer?": {"address": TEXT, "silent_ms": COUNT, "connections": COUNT, "by_user?": BOOL},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
     "check_skipped?": TEXT, "check_failed?": {"status": COUNT}, "stopped_for_check?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),

@@ -527,7 +527,7 @@ stop_timeout = 1s"
 	for app in "" shop; do
 		run -0 ctl why $app
 		[[ $output == *"waiting for an answer: 1 of 4,"* ]]
-		[[ $output == *"2 connections to $(< database), nothing received"* ]]
+		[[ $output == *"2 connections to $(< database), never answered"* ]]
 		[[ $output == *"last error "*"(5 similar): "*"task 4 failed"*"pool is empty"*plain*"retry 4"* ]]
 		[[ $output != *@(oldest|routine|queued for|$'\033')* ]]
 	done

@@ -159,3 +159,16 @@ shows_countdown() {
 	run ! grep -E 'next start in|proxy' said
 	stop_master
 }
+
+@test "the error in a file that two apps have open is shown once" {
+	echo 'exec 7>> shared.log; echo "ERROR no route" >&7' > app.sh
+	configure '[app:jobs]' "command = bash -c 'exec 7>> shared.log; touch opened; exec sleep 600'" \
+		"directory = $T" 'workers = 1' 'ready = delay:100ms'
+	start_master
+	retry_until 20 test -e opened -a -e "done"
+	run -0 ctl why
+	[ "$(grep -c 'no route' <<< "$output")" = 1 ]
+	[[ $output == *"shop, jobs: last error"* ]]
+	[[ $(ctl why jobs) == "jobs: last error"* ]]
+	stop_master
+}

@@ -137,3 +137,22 @@ has_event() {
 	retry_until 20 has_event '.event == "worker_exit"'
 	[[ $(ctl why) == *"| Error: crashing on purpose"* ]]
 }
+
+@test "why says that the master was killed" {
+	conf '[app:a]' 'command = sleep 1000' 'listen = none' 'workers = 1' '[app:job]' 'command = true' 'schedule = @yearly'
+	brood start -c "$CONF" 3>&-
+	[[ $(ctl why) != *killed* ]]
+	kill -KILL "$(ctl pid)"
+	retry_until 30 has_event '.event == "master_adopts"'
+	[[ $(ctl why) == *"the master (pid "*") was killed"* ]]
+	[[ $(ctl why a) == *"the master (pid "*") was killed"* ]]
+	ctl why a --json | python3 "$TESTS_DIR/lib/shapes.py" why
+}
+
+@test "the manual's Python worker declines the offered port" {
+	need python3
+	sed -n '/^\.Sh CHANNEL/,/^\.Ed/p' "$TESTS_DIR/../man/brood-protocol.7" |
+		sed -n '/^import/,${/^\./d; s/\\e/\\/g; p}' > worker.py
+	brood start --name a -n 1 --set "offer=127.0.0.1:$PORT" -- python3 worker.py 3>&-
+	brood status --json | json_holds '.apps[0] | .ready == 1 and .listeners == []'
+}

@@ -71,6 +71,22 @@ replayed() {
 	start_master
 	run -0 replayed stop a
 	[[ $output == *"set stop_group = yes"* ]]
+	run -0 replayed why a
+	[[ $output == *"Reason for the stop: "*operator* ]]
+}
+
+@test "scrambled: why explains a failed start once" {
+	conf '[app:a]' "${IDLE[@]}" '[app:b]' "${IDLE[@]}"
+	start_master
+	conf '[app:a]' "${IDLE[@]}" '[app:b]' 'listen = none' 'workers = 1' 'command = sleep 1000' \
+		'ready = notify' 'ready_timeout = 1s'
+	run -1 ctl reload b
+	retry_until 20 logged 'never ready'
+	for arguments in "" b "-v b"; do
+		# shellcheck disable=SC2086
+		run -0 replayed why $arguments
+		[[ $output == *"not ready within 1s"* && $output != *"Reason for the stop"* ]]
+	done
 }
 
 @test "scrambled: a health check is said to have passed only if one was sent, and passed" {

@@ -65,6 +65,7 @@ long_system_tests = \
 	tests/system/310-findings.bats \
 	tests/system/311-why-details.bats \
 	tests/system/312-normal-events.bats \
+	tests/system/313-silent-peer.bats \
 	tests/system/268-migrations.bats \
 	tests/system/180-import.bats \
 	tests/system/074-faults-x.bats \

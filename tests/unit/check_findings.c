@@ -6,6 +6,7 @@
 #include "run_suite.h"
 #include "lib/client/findings.h"
 #include "lib/client/member.h"
+#include "lib/client/silentpeer.h"
 #include "lib/util/str.h"
 
 #define WORKER(members) "'slots': [{'slot': 1, 'state': 'serving', 'worker': {" members "}}]"
@@ -37,6 +38,8 @@ static const struct {
         "is down: exit 3;"},
     {"'long_queue': {'queued': 43}, " WORKER(""), "long_queue: 43 clients are waiting"},
     {"'long_queue': {'queued': 43}, 'state': 'resting'", NULL},
+    {"'silent_peer': {'address': 'db:1', 'silent_ms': 25000}",
+        "silent_peer: db:1 has been silent for 25"},
     {"'failed_in_place': true, 'ready': 1", "failed_deploy:"},
     {"'failed_in_place': true, 'ready': 0", NULL},
     {"'crashes_often': true", "crashes_often:"},
@@ -89,9 +92,68 @@ START_TEST(a_status_gives_its_finding)
 }
 END_TEST
 
+/* One peer of an app with two workers. Times are in seconds. */
+static const struct {
+	const char *what;
+	int unanswered, unused, waited, received;
+	struct client_waits waits;
+	bool is_silent, holds_jobs;
+} peers[] = {
+    {"every thread is waiting", 3, 0, 30, 30, {3, false, 30000, 30000}, true, true},
+    {"the first clients have left", 3, 0, 600, 600, {3, false, 9000, 9000}, true, true},
+    {"every process is waiting", 2, 0, 20, 90, {2, true, 9000, 19000}, true, false},
+    {"the server never greets", 0, 2, 20, 20, {2, true, 19000, 19000}, true, false},
+    {"jobs, but no clients", 0, 10, 30, 30, {0}, false, true},
+    {"a short wait", 3, 0, 4, 4, {3, true, 6000, 6000}, false, false},
+    {"other queries get answers", 3, 0, 30, 1, {3, true, 30000, 30000}, false, false},
+    {"the clients were waiting first", 3, 0, 9, 9, {3, true, 30000, 30000}, false, false},
+    {"an idle pool", 0, 0, 0, 30, {9, true, 30000, 30000}, false, false},
+    {"long polls and an unused pool", 0, 9, 20, 20, {9, false, 20000, 20000}, false, false},
+    {"long polls and a job queue", 2, 0, 30, 30, {9, false, 30000, 30000}, false, false},
+    {"overload and a job queue", 2, 0, 600, 600, {9, true, 9000, 9000}, false, false},
+    {"one long query", 1, 0, 50, 50, {1, false, 50000, 50000}, false, false},
+    {"one client with parallel queries", 3, 0, 20, 20, {1, false, 20000, 20000}, false, false},
+};
+
+START_TEST(a_peer_is_named_only_if_it_explains_the_wait)
+{
+	json_t *all = json_pack("{s:{s:i, s:i, s:i, s:i}}", "db:1", "unanswered",
+	    peers[_i].unanswered, "unused", peers[_i].unused, "waited_ms", 1000 * peers[_i].waited,
+	    "received_ms_ago", 1000 * peers[_i].received);
+	json_t *app = json_pack("{s:i}", "workers", 2);
+	json_t *found = silentpeer_choose(all, &peers[_i].waits, 2);
+
+	ck_assert_msg((found != NULL) == peers[_i].is_silent, "%s", peers[_i].what);
+	ck_assert_int_eq(number_of(found, "silent_ms"), found ? 1000 * peers[_i].waited : 0);
+	ck_assert_msg(
+	    silentpeer_holds_jobs(app, json_object_get(all, "db:1")) == peers[_i].holds_jobs,
+	    "jobs: %s", peers[_i].what);
+	json_decref(found);
+	json_decref(app);
+	json_decref(all);
+}
+END_TEST
+
+START_TEST(the_peer_that_fell_silent_with_the_app_is_named)
+{
+	json_t *all = json_pack("{s:{s:i, s:i}, s:{s:i, s:i, s:i}, s:{s:i, s:i}}", "jobs:1",
+	    "unanswered", 9, "waited_ms", 900000, "db:1", "unanswered", 2, "waited_ms", 900,
+	    "unread_ms", 61000, "api:1", "unanswered", 20, "waited_ms", 9000);
+	json_t *found = silentpeer_choose(all, &(struct client_waits){2, true, 9000, 60000}, 1);
+
+	ck_assert_str_eq(text_of(found, "address"), "db:1");
+	ck_assert_int_eq(number_of(found, "silent_ms"), 61000);
+	json_decref(found);
+	json_decref(all);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
+	tcase_add_test(t, the_peer_that_fell_silent_with_the_app_is_named);
+	tcase_add_loop_test(t, a_peer_is_named_only_if_it_explains_the_wait, 0,
+	    (int)(sizeof(peers) / sizeof(*peers)));
 	tcase_add_loop_test(
 	    t, a_status_gives_its_finding, 0, (int)(sizeof(cases) / sizeof(*cases)));
 }

@@ -222,6 +222,9 @@ START_TEST(a_successful_request_is_no_clue)
 	} rows[] = {
 	    {"127.0.0.1 - - [01/Jan/2026:10:00:00 +0000] \"GET / HTTP/1.1\" 200 5 0.0012", 0},
 	    {"127.0.0.1 - - [01/Jan/2026 10:00:00] \"POST /a?q=error HTTP/1.0\" 302 -", 0},
+	    {"Jan 03, 2027 1:34:28 PM org.apache.coyote.AbstractProtocol init\nINFO: Starting", 0},
+	    {"Jan. 03, 2027 11:04:08 NACHM. api\nWARNING: the pool is empty", 1},
+	    {"Jan 03, 2027 1:34:28 PM lost the connection", 1},
 	    {"GET /cart 304 1.2 ms - -", 0},
 	    {"[pid: 7] GET /a => generated 2 bytes in 0 msecs (HTTP/1.1 200) 1 headers", 0},
 	    {"127.0.0.1 -  01/Jan/2026:10:00:00 +0000 \"GET /index.php\" 200", 0},

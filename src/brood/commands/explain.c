@@ -59,23 +59,30 @@ add_cause(struct str *out, const struct cli *cli, const json_t *o)
 	    (double)(number_of(o, "user_ms") + number_of(o, "system_ms")) / 1000, memory);
 }
 
-/* Returns true if the worker that now has the slot of an exit record is older than the one that exited. */
+static bool
+started_before(const json_t *worker, const json_t *o)
+{
+	uint64_t exit_ms;
+
+	return when_parse(text_of(o, "time"), &exit_ms) == 0 &&
+	       number_of(worker, "uptime_ms") - number_of(o, "uptime_ms") >
+	           (json_int_t)(clock_wall_ms() - exit_ms);
+}
+
+/* Returns true if the worker that now has the slot of an exit record is an older process or version. */
 static bool
 is_outlived(const json_t *app, const json_t *o)
 {
 	const json_t *slot;
-	uint64_t exit_ms;
 	size_t i;
 
-	if (when_parse(text_of(o, "time"), &exit_ms) < 0)
-		return false;
 	json_array_foreach(json_object_get(app, "slots"), i, slot)
 	{
 		const json_t *worker = json_object_get(slot, "worker");
 
 		if (number_of(slot, "slot") == number_of(o, "slot") && number_of(worker, "pid") > 0)
-			return number_of(worker, "uptime_ms") - number_of(o, "uptime_ms") >
-			       (json_int_t)(clock_wall_ms() - exit_ms);
+			return number_of(worker, "generation") < number_of(o, "generation") ||
+			       started_before(worker, o);
 	}
 	return false;
 }

@@ -21,6 +21,13 @@ void whydetails_collect(json_t *why, const struct instance *in, const json_t *ap
 /* Marks the log entries that are older than all workers of a ready app, and removes those of another release
  * if asked to. why was requested at asked_ms of clock_wall_ms(). The result is only for printing. */
 void whydetails_mark_old(json_t *why, const json_t *app, uint64_t asked_ms, bool removes);
+/* Moves the errors of log files that an earlier app also has open to that app, which then names both. seen is
+ * an object that starts empty. Call this for all apps before printing any. The result is only for printing. */
+void whydetails_merge_files(json_t *why, json_t *seen);
+/* Returns a new "master_killed" detail if the master has recently recovered from that, or NULL. */
+json_t *whydetails_find_recovery(const struct instance *in, uint64_t deadline_us);
+/* Appends an escaped line for that detail, unless it is NULL. */
+void whydetails_add_recovery(struct str *out, const char *instance, const json_t *recovery);
 /* Returns true if a detail suggests trouble. The others, such as startup messages, are normal for a healthy app. */
 bool whydetails_have_clue(const json_t *why, const json_t *app);
 /* Returns true if a summary that omits the details must not say "no problems". */

@@ -5,6 +5,7 @@
 #include "lib/client/connections.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -298,8 +299,20 @@ connections_count_unix(const json_t *app)
 	return NULL;
 }
 
+/* For a peer on this host, the kernel also shows its end of each connection, whoever has made it. */
+static json_t *
+new_peer(const struct port_address *at, const struct port_sockets *all)
+{
+	json_t *peer = json_object();
+
+	for (const struct port_socket *s = NULL; (s = portstats_next(all, at, s));)
+		if (s->has_unread && !s->listens)
+			keep_longest(peer, "unread_ms", s->received_ms);
+	return peer;
+}
+
 static void
-count_peer(json_t *peers, const struct port_socket *s)
+count_peer(json_t *peers, const struct port_socket *s, const struct port_sockets *all)
 {
 	char host[INET6_ADDRSTRLEN] = "", address[ADDRESS_SIZE];
 	json_t *peer;
@@ -308,13 +321,17 @@ count_peer(json_t *peers, const struct port_socket *s)
 	(void)snprintf(address, sizeof(address), s->peer.family == AF_INET ? "%s:%u" : "[%s]:%u",
 	    host, s->peer.port);
 	if (!json_object_get(peers, address))
-		(void)json_object_set_new(peers, address, json_object());
+		(void)json_object_set_new(peers, address, new_peer(&s->peer, all));
 	peer = json_object_get(peers, address);
 	increment(peer, "connections");
 	if (s->is_connecting)
 		increment(peer, "connecting");
 	else
 		keep_longest(peer, "longest_silence_ms", s->received_ms);
+	if (s->is_established && (s->awaits_answer || (!s->has_sent && !s->has_received))) {
+		increment(peer, s->awaits_answer ? "unanswered" : "unused");
+		keep_longest(peer, "waited_ms", s->sent_ms);
+	}
 	if (s->has_received && (!json_object_get(peer, "received_ms_ago") ||
 	                           s->received_ms < number_of(peer, "received_ms_ago")))
 		(void)json_object_set_new(peer, "received_ms_ago", json_integer(s->received_ms));
@@ -343,8 +360,56 @@ connections_list_peers(const json_t *app, const struct port_sockets *all)
 		if (!json_object_get(held, link))
 			continue;
 		peers = peers ? peers : json_object();
-		count_peer(peers, s);
+		count_peer(peers, s, all);
 	}
 	json_decref(held);
+	return peers;
+}
+
+/* Returns false unless the app has a worker whose descriptors are hidden from this process. */
+static bool
+find_hidden_user(const json_t *app, uint64_t *ret_uid)
+{
+	char link[PROCFS_LINK_SIZE];
+	const json_t *slot;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		pid_t pid = (pid_t)number_of(json_object_get(slot, "worker"), "pid");
+
+		if (pid > 0 && procfs_readlink(pid, "fd/1", link, sizeof(link)) == -EACCES)
+			return procfs_field(pid, "status", "Uid:", 10, ret_uid) == 0;
+	}
+	return false;
+}
+
+static bool
+listens_on_port(const json_t *app, uint16_t port)
+{
+	const json_t *listeners = json_object_get(app, "listeners");
+
+	for (size_t i = 0; i < json_array_size(listeners); i++)
+		if (number_of(json_array_get(listeners, i), "port") == port)
+			return true;
+	return false;
+}
+
+json_t *
+connections_list_user_peers(const json_t *app, const struct port_sockets *all)
+{
+	uint16_t listening = 0;
+	uint64_t uid = 0;
+	json_t *peers = find_hidden_user(app, &uid) ? json_object() : NULL;
+
+	for (size_t i = 0; peers && i < all->len; i++) {
+		const struct port_socket *s = &all->items[i];
+
+		listening = s->listens ? s->local.port : listening;
+		/* Masters hold unused connections to their own sockets. */
+		if (s->local.port != listening && s->inode != 0 && s->has_sent && s->uid == uid &&
+		    !listens_on_port(app, s->peer.port))
+			count_peer(peers, s, all);
+	}
 	return peers;
 }

@@ -34,5 +34,8 @@ json_t *connections_count_clients(const json_t *app, const struct port_sockets *
 json_t *connections_count_unix(const json_t *app);
 /* Returns a new "peers" object, or NULL if no readable process of the app has an outgoing connection. */
 json_t *connections_list_peers(const json_t *app, const struct port_sockets *all);
+/* Returns the same for every process of the app's user, or NULL if the workers themselves are readable. The
+ * status page of a root master runs as nobody, so this is all that it can see. */
+json_t *connections_list_user_peers(const json_t *app, const struct port_sockets *all);
 
 #endif

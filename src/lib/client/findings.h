@@ -23,8 +23,8 @@ struct instance;
  * status lacks gives no finding. */
 json_t *findings_list(const json_t *app);
 
-/* Calls usage_add(), and then sets "findings", "long_queue" and "monitored" (brood(1)) for each app in the
- * statuses of items[0..len). */
+/* Calls usage_add(), and then sets "findings", "long_queue", "silent_peer" and "monitored" (brood(1)) for
+ * each app in the statuses of items[0..len). */
 void findings_add(const struct instance *items, size_t len);
 /* Returns true if findings_add() gave the app a finding of that kind. */
 bool findings_has(const json_t *app, const char *kind);

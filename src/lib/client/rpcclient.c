@@ -726,7 +726,7 @@ void
 client_replay(struct client *c, const char *method, const char *app, uint64_t deadline_us,
     client_notify_fn fn, void *arg)
 {
-	json_t *params = json_pack("{s:s, s:i}", "app", app, "lines", CLIENT_REPLAY_MAX);
+	json_t *params = json_pack("{s:s*, s:i}", "app", app, "lines", CLIENT_REPLAY_MAX);
 
 	client_on_notification(c, fn, arg);
 	json_decref(client_call(c, method, params, deadline_us, NULL));

@@ -27,6 +27,8 @@
 
 #define STATE_SYN_SENT  2
 #define STATE_TIME_WAIT 6
+#define STATE_PEER_GONE 8 /* CLOSE_WAIT */
+#define GREETING_MAX    3 /* segments that a client sends before its server's first */
 #define TIMER_TIME_WAIT 3 /* idiag_timer of what remains of a destroyed socket, in FIN_WAIT2 too */
 #define CHECKS_MAX      6 /* port, family, and four words of an address */
 #define QUEUED_MAX      8 /* more messages than the smallest buffer holds */
@@ -84,17 +86,25 @@ add_socket(void *arg, const struct inet_diag_msg *msg, size_t len)
 	*s = (struct port_socket){
 	    .local = {.family = msg->idiag_family, .port = ntohs(msg->id.idiag_sport)},
 	    .inode = msg->idiag_inode,
+	    .uid = msg->idiag_uid,
 	    .listens = msg->idiag_state == STATE_LISTEN,
 	    .is_connecting = msg->idiag_state == STATE_SYN_SENT,
 	    .is_established = msg->idiag_state == STATE_ESTABLISHED,
+	    .is_abandoned = msg->idiag_state == STATE_PEER_GONE,
+	    .has_sent = info.tcpi_data_segs_out > 0,
 	    .has_received = info.tcpi_data_segs_in > 0,
 	    .received_ms = info.tcpi_last_data_recv,
 	    .sent_ms = info.tcpi_last_data_sent,
 	};
 	memcpy(s->local.ip, msg->id.idiag_src, sizeof(s->local.ip));
+	/* A FIN counts as one unread byte. */
+	s->has_unread = s->has_received && msg->idiag_rqueue > (s->is_abandoned ? 1U : 0U);
 	s->is_unanswered =
-	    s->has_received &&
-	    (msg->idiag_rqueue > 0 || info.tcpi_data_segs_out == 0 || s->received_ms < s->sent_ms);
+	    s->has_received && (s->has_unread || !s->has_sent || s->received_ms < s->sent_ms);
+	/* A peer that takes many writes and has never replied is a sink, such as a log collector. */
+	s->awaits_answer =
+	    s->has_sent && (s->has_received ? s->sent_ms < s->received_ms
+	                                    : info.tcpi_data_segs_out <= GREETING_MAX);
 	set_peer(s, msg);
 	return 0;
 }
@@ -111,19 +121,6 @@ walk_sockets(uint32_t states, diag_fn fn, void *arg)
 	}
 	fd_close(&fd);
 	return r;
-}
-
-static int
-stop_at_queue(void *arg, const struct inet_diag_msg *msg, size_t len)
-{
-	(void)arg, (void)len;
-	return msg->idiag_rqueue > 0 ? -ECANCELED : 0;
-}
-
-bool
-portstats_has_queue(void)
-{
-	return walk_sockets(1u << STATE_LISTEN, stop_at_queue, NULL) == -ECANCELED;
 }
 
 static int

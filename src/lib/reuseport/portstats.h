@@ -26,8 +26,11 @@ struct port_sockets {
 		struct port_address local;
 		struct port_address peer; /* an IPv4-mapped address is given as IPv4 */
 		uint32_t inode; /* 0: not accepted yet, or closed by its program */
+		uint32_t uid; /* of the user who created it */
 		uint32_t received_ms, sent_ms; /* since the last data, or else the handshake */
-		bool listens, is_connecting, is_established, has_received;
+		bool listens, is_connecting, is_established, has_received, has_sent, has_unread;
+		bool is_abandoned; /* the peer has closed its end, and the program has not */
+		bool awaits_answer; /* our last data is newer than the peer's */
 		bool is_unanswered; /* the peer's last data is unread, or newer than ours */
 		bool is_from_master; /* a test connection or a health check (steer.h) */
 	} * items; /* sorted by local port, with each port's listeners first */
@@ -38,8 +41,6 @@ struct port_sockets {
  * 0 or a negative errno. Release *ret with portstats_done() in either case. */
 int portstats_list(struct port_sockets *ret);
 void portstats_done(struct port_sockets *all);
-/* Returns true if any listener has a connection to accept. This is much cheaper than the list. */
-bool portstats_has_queue(void);
 /* Returns the next socket at that address after `last`, or the first one if last is NULL. Returns
  * NULL at the end. */
 const struct port_socket *portstats_next(
