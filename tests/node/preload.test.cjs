@@ -60,6 +60,17 @@ function up(server) {
 
 const apps = {
 	plain: () => up(http.createServer(serve)),
+	/* Answers before it reads the body. /opaque takes away an undocumented call that the preload uses. */
+	collector() {
+		let bodies = '';
+
+		up(http.createServer((request, response) => {
+			if (request.url === '/opaque')
+				request.socket.parser.getCurrentBuffer = undefined;
+			request.on('data', (data) => (bodies += data));
+			response.end(request.url === '/bodies' ? bodies : request.url.slice(1));
+		}));
+	},
 	environment() {
 		process.on('message', () => {}); /* stay until the disconnect */
 		const {execFileSync} = require('child_process');
@@ -361,6 +372,30 @@ const cases = {
 			raw.socket.write(part);
 		says(await raw.get('/next').answer(), 'close', 'next');
 		await raw.closed;
+		await app.ended();
+	},
+
+	async early_answer_closes_once_the_body_has_come() {
+		const app = new App('collector');
+		const [at, whole, late, opaque, chunked] = await opened(app, 4);
+		const post = (path) => `POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n`;
+		const firstChunk = 'POST /chunked HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nevent\r\n';
+
+		await app.drain(at);
+		whole.socket.write(post('/whole') + 'event');
+		says(await whole.answer(), 'close', 'whole');
+		late.socket.write(post('/late') + 'ev');
+		says(await late.answer(), 'keep-alive', 'late');
+		late.socket.write('ent');
+		opaque.socket.write(post('/opaque') + 'event');
+		says(await opaque.answer(), 'keep-alive', 'opaque');
+		chunked.socket.write(firstChunk + '0\r\n\r\n');
+		says(await chunked.answer(), 'close', 'chunked');
+		late.socket.write(firstChunk);
+		says(await late.answer(), 'keep-alive', 'chunked');
+		late.socket.write('0\r\n\r\n');
+		says(await late.get('/next').answer(), 'close', 'next');
+		says(await opaque.get('/bodies').answer(), 'close', 'event'.repeat(5));
 		await app.ended();
 	},
 

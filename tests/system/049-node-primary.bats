@@ -72,6 +72,28 @@ have_sent() {
 	[[ $output != *isPrimary* ]]
 }
 
+@test "listening keeps a stack trace hook that an agent guards with a setter" {
+	cat > app.js <<- END
+		let hook;
+		const agent = () => (hook ? hook() : 'unmapped');
+		Object.defineProperty(Error, 'prepareStackTrace',
+			{configurable: true, get: () => agent, set: (f) => (hook = f === agent ? null : f)});
+		Error.prepareStackTrace = () => 'mapped';
+		require('http').createServer((request, response) => response.end(new Error().stack))
+			.listen($PORT, '127.0.0.1');
+	END
+	web 'workers = 1'
+	[ "$(get /)" = mapped ]
+}
+
+@test "draining an app that only listens draws no warning about the cluster module" {
+	echo "require('http').createServer((_, r) => r.end()).listen($PORT, '127.0.0.1');" > app.js
+	web 'workers = 1'
+	ctl reload web
+	stop_master
+	run -1 grep -E 'isPrimary|cluster module' "$LOG"
+}
+
 @test "with a frozen Error, listening draws no warning, and asking for the role does" {
 	cat > app.js <<- END
 		Object.freeze(Error);

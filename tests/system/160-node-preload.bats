@@ -53,6 +53,10 @@ passed() {
 	passed client_that_still_sends_is_not_cut_off
 }
 
+@test "an early answer says close only if the body came with the headers" {
+	passed early_answer_closes_once_the_body_has_come
+}
+
 @test "pipelined requests are all answered" {
 	passed pipelined_requests_are_all_answered
 }
