@@ -11,6 +11,7 @@
 #include "checks.h"
 #include "clients.h"
 #include "database.h"
+#include "draining.h"
 #include "gate.h"
 #include "listeners.h"
 #include "machine.h"
@@ -295,6 +296,10 @@ on_probe(struct sim *s, const struct action *a)
 		return;
 	if (p->launch->is_shared) {
 		shared_on_probe(s, (int)(p - s->procs), a->probe.kind);
+		return;
+	}
+	if (s->drains_slowly) {
+		draining_on_probe(s, (int)(p - s->procs), a->probe.kind);
 		return;
 	}
 	if (s->database) {

@@ -10,6 +10,7 @@
 #include "clients.h"
 #include "comeback.h"
 #include "database.h"
+#include "draining.h"
 #include "latefailure.h"
 #include "listeners.h"
 #include "liveness.h"
@@ -198,6 +199,16 @@ live_with_check(uint64_t seed, struct sim_coverage *cov, FILE *log)
 }
 
 static const char *
+live_with_slow_drains(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with draining workers that accept begins");
+	live_with_draining_workers(s);
+	return sim_finish(s);
+}
+
+static const char *
 live_with_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
 	struct sim *s = sim_new(seed, cov, log);
@@ -232,6 +243,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_shared_socket(seed, cov, log);
 	if (!what && seed % 20 == 9)
 		return live_with_check(seed, cov, log);
+	if (!what && seed % 20 == 12)
+		return live_with_slow_drains(seed, cov, log);
 	if (!what && seed % 20 == 14)
 		return live_with_database(seed, cov, log);
 	if (!what && seed % 40 == 16)

@@ -364,6 +364,7 @@ struct sim {
 		bool has_outage; /* checks.c: every worker fails the checks of the gate */
 		bool is_rolling_back;
 	} shared, checks; /* sharedsocket.c and checks.c */
+	bool drains_slowly; /* this is a run of draining.c */
 	struct database *database; /* database.c; NULL in other runs */
 	struct {
 		unsigned setup;

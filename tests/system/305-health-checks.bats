@@ -244,3 +244,20 @@ guards_deploys() {
 		stop_master
 	done
 }
+
+@test "when a release adds ready, the old worker is asked for its own probe" {
+	need node
+	cat > web.js <<- END
+		const isOld = !require('fs').existsSync('broken');
+		require('http').createServer((request, response) =>
+			response.writeHead(request.url === '/livez' ? 200 : isOld ? 404 : 500).end()).listen('$T/web.sock');
+	END
+	KEYS=('[app:web]' 'command = node web.js' "directory = $T" 'workers = 1' "listen = unix:$T/web.sock"
+		'probe = http:/livez' 'probe_interval = 1s' 'probe_timeout = 1m')
+	write_conf < <(printf '%s\n' "${KEYS[@]}")
+	start_master
+	touch broken
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready = http:/readyz' 'ready_timeout = 4s')
+	run -1 ctl reload web
+	[[ $output == *"the old worker passes"* ]]
+}

@@ -100,6 +100,7 @@ long_system_tests = \
 long_plain_system_tests = \
 	tests/system/304-verdicts.bats \
 	tests/system/306-outages.bats \
+	tests/system/307-draining-workers.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/232-recipes-hosts.bats \
 	tests/system/300-pods.bats \

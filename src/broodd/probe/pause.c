@@ -8,6 +8,7 @@
 
 #include "broodd/balance/balance.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
@@ -23,8 +24,9 @@ pause_begin(struct loop *l, const struct worker *w, const struct listener *ls, p
 	if (l->balance->paused.len > 0 || poll(&queue, 1, 0) > 0)
 		return -EBUSY;
 	for (const struct worker *other = l->core->workers; other; other = other->by_id.next) {
-		struct proc *p =
-		    other != w && other->app == w->app ? procs_find(l, other->id) : NULL;
+		bool competes = other != w && other->app == w->app &&
+		                (ls->shape != LISTENER_STEERED || pair_is_rival(other, w));
+		struct proc *p = competes ? procs_find(l, other->id) : NULL;
 
 		if (!p || p->ended || !filter(other, ls))
 			continue;

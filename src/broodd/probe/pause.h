@@ -16,7 +16,8 @@ struct worker;
 
 typedef bool (*pause_filter)(const struct worker *other, const struct listener *ls);
 
-/* Pauses the other workers of w's app that pass the filter. The caller must call pause_end() within PAUSE_MAX_US.
+/* Pauses the other workers of w's app that pass the filter; if ls is steered, only those that are draining on
+ * w's socket. The caller must call pause_end() within PAUSE_MAX_US.
  * Returns 1 if all of them have stopped, 0 if some have not, or -EBUSY if nobody was paused, because another pause
  * is under way or connections are queued at ls. */
 int pause_begin(

@@ -265,6 +265,29 @@ pair_covers(const struct worker *w)
 	return false;
 }
 
+/* Most programs accept until their stop signal, but gunicorn with threads continues after it. */
+bool
+pair_is_rival(const struct worker *x, const struct worker *w)
+{
+	enum leave_step stops_at = closes_servers(x) ? LEAVE_ASKED : LEAVE_KILLED;
+
+	return has_socket(x, worker_home(w), w->seat) && x->step != LEAVE_NONE && x->step < stops_at;
+}
+
+bool
+pair_is_contested(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	if (w->state != WORKER_STARTING)
+		return false;
+	for (unsigned i = worker_home(w); i < app_pair_end(a, worker_home(w)); i++)
+		for (const struct worker *x = a->slots[i]->leaving; x; x = x->next_leaving)
+			if (pair_is_rival(x, w))
+				return true;
+	return false;
+}
+
 bool
 pair_is_served(const struct worker *w)
 {

@@ -19,6 +19,11 @@ void pair_pick(const struct slot *s, const struct generation *g, unsigned *back,
 void pair_part(struct worker *w);
 /* Returns true if another worker may accept the connection that tests the starting worker w. */
 bool pair_covers(const struct worker *w);
+/* Returns true if x is draining or stopping, and may still accept from w's socket. */
+bool pair_is_rival(const struct worker *x, const struct worker *w);
+/* Returns true if w is starting and has such a rival. Its readiness test then counts only if w has accepted it. This
+ * happens without pairs too: a slot has two seats, so its third worker gets that of the first. */
+bool pair_is_contested(const struct worker *w);
 /* Returns true if another worker is serving on w's socket. */
 bool pair_is_served(const struct worker *w);
 /* Returns true if w stops accepting on request, and another worker will take its queue. */
