@@ -76,6 +76,7 @@ FINDINGS = List({
     "kind": one_of("silent_peer not_ready failed_run "
                    "failed_migration few_descriptors stalled crashes_often http_errors "
                    "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check "
+                   "unmigrated "
                    "failed_check"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
@@ -126,6 +127,7 @@ APP = {
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "silent_peer?": {"address": TEXT, "silent_ms": COUNT, "connections": COUNT, "by_user?": BOOL},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
+    "unmigrated?": [COUNT],
     "check_skipped?": TEXT, "check_failed?": {"status": COUNT}, "stopped_for_check?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),
 }

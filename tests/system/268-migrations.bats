@@ -281,3 +281,72 @@ listening_migration() {
 @test "--single waits for a program that is idle before it fails" {
 	run -1 brood start -a late --single --set restart=never -- sh -c 'sleep 2; exit 3'
 }
+
+is_replaced() {
+	[ "$(brood pid "$1")" != "$2" ] && brood status --json "${1%.*}" | json_holds '.apps[0].slots | all(.state == "serving")'
+}
+
+crash() {
+	local pid
+
+	pid=$(brood pid "$1")
+	kill -KILL "$pid"
+	retry_until 30 is_replaced "$1" "$pid"
+}
+
+# crash_during_migration FILE SLOT: deploys a migration that fails after that slot has crashed.
+crash_during_migration() {
+	local deploy code=0
+
+	mkfifo "$T/finish"
+	echo "touch $T/began; cat $T/finish; false" > "$1"
+	brood deploy > deployed 2>&1 3>&- &
+	deploy=$!
+	retry_until 30 test -e began
+	crash "$2"
+	: > finish
+	wait "$deploy" || code=$?
+	cat deployed
+	[ "$code" = 1 ]
+}
+
+@test "a failed migration in place names the workers that were started from the new files" {
+	project 'release = sh migrate'
+	sed -i 's/workers = 1/workers = 3/' brood.conf
+	brood deploy
+	crash web.0
+	crash_during_migration migrate web.1
+	grep '^ *web.1 started from the new files.*restore' deployed
+	run -0 brood events
+	[[ $output != *"was not started"* ]]
+	brood upgrade
+	crash web.2
+	run brood why web
+	[[ $output == *"web.1, web.2 started from the new files"*"restore"* ]]
+	sed -i '/^release/d' brood.conf
+	brood deploy
+	crash web.0
+	run brood why web
+	[[ $output != *"new files"* ]]
+}
+
+@test "a failed migration app names the workers of other apps, until it succeeds" {
+	project 'after = migrate' '[app:migrate]' 'command = sh migrate' 'restart = never'
+	brood deploy
+	crash_during_migration migrate web.0
+	grep 'web.0 started from the new files' deployed
+	echo true > migrate
+	brood deploy
+	run brood why web
+	[[ $output != *"new files"* ]]
+}
+
+@test "with release directories, a crash during a failed migration starts no new files" {
+	project 'directory = current' 'release = sh migrate'
+	release 1
+	brood deploy
+	release 2
+	crash_during_migration current/migrate web.0
+	runs_release 1
+	run -1 grep 'new files' deployed
+}

@@ -40,6 +40,7 @@ static const struct {
     {"'long_queue': {'queued': 43}, 'state': 'resting'", NULL},
     {"'silent_peer': {'address': 'db:1', 'silent_ms': 25000}",
         "silent_peer: db:1 has been silent for 25"},
+    {"'unmigrated': [0, 2]", "unmigrated:"},
     {"'failed_in_place': true, 'ready': 1", "failed_deploy:"},
     {"'failed_in_place': true, 'ready': 0", NULL},
     {"'crashes_often': true", "crashes_often:"},

@@ -71,6 +71,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/ops/releasecommand.h \
 	src/broodd/core/ops/retry.c \
 	src/broodd/core/ops/retry.h \
+	src/broodd/core/ops/unmigrated.c \
+	src/broodd/core/ops/unmigrated.h \
 	src/broodd/core/slots/app.c \
 	src/broodd/core/slots/app.h \
 	src/broodd/core/slots/appkind.c \

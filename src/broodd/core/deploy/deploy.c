@@ -394,6 +394,7 @@ begin(struct core *c, unsigned number)
 	struct deploy *d = &c->deploy;
 
 	d->current = number;
+	d->began_us = c->now_us;
 	d->round = 0;
 	d->culprit[0] = '\0';
 	d->had_service = false;

@@ -10,6 +10,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/unmigrated.h"
 #include "broodd/core/model/random.h"
 
 void
@@ -63,8 +64,9 @@ on_failure(struct app *a, struct generation *g, const char *what)
 		break;
 	case MIGRATION_FAILS:
 		r->failed = g->number;
-		note_app(a, NOTE_RELEASE_FAILED, true,
-		    "release command: %s; the new version was not started", what);
+		note_app(a, NOTE_RELEASE_FAILED, true, "release command: %s; %s", what,
+		    a->unmigrated_place != 0 ? "any worker that restarts runs the files on disk"
+		                             : "the new version was not started");
 		break;
 	}
 }
@@ -79,6 +81,7 @@ releasecommand_on_ended(struct app *a, bool ok, const char *what)
 		return;
 	units_format_age_ms((a->core->now_us - a->release.since_us) / 1000, age, sizeof(age));
 	g->released = ok;
+	unmigrated_on_migration(a, g, a->release.since_us, ok);
 	migration_note_run(a, g, ok);
 	if (!ok && a->release.given_up) {
 		note_app(
