@@ -14,6 +14,7 @@
 
 #include "brood.h"
 #include "run_suite.h"
+#include "worker/self.h"
 
 #define CLIENTS 8
 
@@ -172,16 +173,24 @@ serve(unsigned threads, brood_task_fn *fn)
 }
 
 static int
-send_method(const char *method, const char *target)
+connect_to_worker(void)
 {
 	struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	a.sin_port = htons((uint16_t)brood_worker_port(worker));
+	ck_assert_int_eq(brood_connect(fd, (struct sockaddr *)&a, sizeof a), 0);
+	return fd;
+}
+
+static int
+send_method(const char *method, const char *target)
+{
+	int fd = connect_to_worker();
 	char text[128];
 	int n = snprintf(text, sizeof text,
 	    "%s %s HTTP/1.1\r\nHost: t\r\nConnection: close\r\n\r\n", method, target);
 
-	a.sin_port = htons((uint16_t)brood_worker_port(worker));
-	ck_assert_int_eq(brood_connect(fd, (struct sockaddr *)&a, sizeof a), 0);
 	ck_assert_int_eq(brood_write(fd, text, (size_t)n), n);
 	return fd;
 }
@@ -427,6 +436,29 @@ START_TEST(an_endless_stream_on_a_route_ends_with_its_client)
 }
 END_TEST
 
+static int
+count_kept_alive(void *arg)
+{
+	static const char request[] = "GET /ping HTTP/1.1\r\nHost: t\r\n\r\n";
+	int fd = connect_to_worker();
+
+	(void)arg;
+	for (unsigned sent = 1; sent <= 15; sent++) {
+		ck_assert_int_gt(brood_write(fd, request, sizeof request - 1), 0);
+		expect_text(fd, "pong");
+		while (sent % 5 == 0 && worker->requests < sent)
+			ck_assert_int_eq(brood_sleep(1), 0);
+	}
+	ck_assert_uint_eq(worker->requests, 15);
+	return brood_close(NULL, fd);
+}
+
+START_TEST(each_burst_of_responses_is_counted_while_the_connection_stays_open)
+{
+	ck_assert_int_eq(serve(2, count_kept_alive), 0);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -438,6 +470,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, handlers_fit_their_stacks, 0, 2);
 	tcase_add_test(tc, a_connection_is_served_on_a_number_that_was_closed_plainly);
 	tcase_add_loop_test(tc, an_endless_stream_on_a_route_ends_with_its_client, 0, 3);
+	tcase_add_test(tc, each_burst_of_responses_is_counted_while_the_connection_stays_open);
 	tcase_add_test(tc, a_drain_waits_for_tasks);
 	tcase_add_test(tc, a_spinning_handler_does_not_prevent_the_exit);
 }

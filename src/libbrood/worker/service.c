@@ -23,6 +23,8 @@
 #define SPARE_THREADS 128
 /* Both counts share a word, so that no heartbeat has an error without its request. */
 #define ONE_ERROR (UINT64_C(1) << 32)
+/* Responses are counted in batches, since waking the worker's loop takes a system call under the lock. */
+#define BATCH_MS 10
 
 struct service {
 	struct brood_service options;
@@ -33,6 +35,8 @@ struct service {
 	struct brood_sched *sched; /* NULL: handlers run in loop, and the rest is unused */
 	uv_async_t news;
 	_Atomic uint64_t responses; /* their number, plus ONE_ERROR for each 5xx */
+	uv_timer_t batch;
+	atomic_bool is_batching; /* the loop will collect the responses without being woken again */
 	atomic_int n_closed, error;
 	atomic_bool is_done;
 	bool is_closing; /* under the scheduler's lock: news must not be sent */
@@ -68,9 +72,9 @@ on_request(struct brood_request *r, void *data)
 }
 
 static void
-on_news(uv_async_t *news)
+collect_news(struct service *s)
 {
-	struct service *s = news->data;
+	bool is_done = atomic_exchange(&s->is_done, false); /* first, so that the counts are final */
 	int n_closed = atomic_exchange(&s->n_closed, 0), error = atomic_exchange(&s->error, 0);
 	uint64_t responses = atomic_exchange(&s->responses, 0);
 
@@ -83,9 +87,28 @@ on_news(uv_async_t *news)
 		brood_worker_closed(s->worker, n_closed);
 	if (error != 0)
 		brood_raise(s->loop, error, "scheduler task");
-	if (atomic_exchange(&s->is_done, false))
+	if (is_done)
 		brood_worker_done(s->worker);
 	brood_leave(s->loop);
+}
+
+static void
+on_batch_end(uv_timer_t *batch)
+{
+	struct service *s = batch->data;
+
+	atomic_store(&s->is_batching, false);
+	collect_news(s);
+}
+
+static void
+on_news(uv_async_t *news)
+{
+	struct service *s = news->data;
+
+	if (atomic_load(&s->is_batching) && !uv_is_active((uv_handle_t *)&s->batch))
+		(void)uv_timer_start(&s->batch, on_batch_end, BATCH_MS, 0);
+	collect_news(s);
 }
 
 static void
@@ -124,7 +147,8 @@ on_served(int n, void *data)
 	if (s->sched != NULL) {
 		uint64_t *n_errors = &brood_sched_loop(s->sched)->n_errors;
 
-		if (atomic_fetch_add(&s->responses, (uint64_t)n + *n_errors * ONE_ERROR) == 0)
+		(void)atomic_fetch_add(&s->responses, (uint64_t)n + *n_errors * ONE_ERROR);
+		if (!atomic_exchange(&s->is_batching, true))
 			send_news(s);
 		*n_errors = 0;
 	} else if (s->worker != NULL) {
@@ -179,7 +203,9 @@ open_service(struct service *s)
 		/* This cannot fail: each loop has a handle of this kind already. */
 		(void)uv_async_init(brood_uv(s->loop), &s->news, on_news);
 		uv_unref((uv_handle_t *)&s->news);
-		s->news.data = s;
+		(void)uv_timer_init(brood_uv(s->loop), &s->batch);
+		uv_unref((uv_handle_t *)&s->batch);
+		s->news.data = s->batch.data = s;
 		s->loop->handlers = s->sched;
 		s->loop->counts_errors = true;
 		brood_on_error(brood_sched_loop(s->sched), on_sched_error, s);
