@@ -17,11 +17,12 @@ runtime_checks = \
 	tests/unit/check_turn \
 	tests/unit/check_wait
 if HAVE_LLHTTP
-runtime_checks += tests/unit/check_service_threads
+runtime_checks += tests/unit/check_http_threads tests/unit/check_service_threads
 endif
 tests_unit_check_await_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_chan_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_child_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
+tests_unit_check_http_threads_LDADD = $(HTTP_LIBS) $(CHECK_LIBS)
 tests_unit_check_offload_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_pool_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_port_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)

@@ -45,7 +45,8 @@ static const unsigned successors[CONN_STATE_MAX] = {
     [CONN_FRESH] = READING | ANSWERS | ENDING,
     [CONN_INSIDE] = READING | ANSWERS | ENDING,
     [CONN_IDLE] = READING | ANSWERS | ENDING,
-    [CONN_BUSY] = READING | ANSWERS | ENDING,
+    [CONN_BUSY] = READING | ANSWERS | ENDING | 1u << CONN_SENDING,
+    [CONN_SENDING] = READING | ANSWERS | ENDING,
     [CONN_BLOCKED] = READING | ANSWERS | ENDING,
     [CONN_LINGERING] = 1u << CONN_CLOSING,
 };
@@ -156,6 +157,7 @@ state_timeout_ms(const struct conn *c)
 		return BLOCKED_MS;
 	case CONN_LINGERING:
 		return LINGER_MS;
+	case CONN_SENDING:
 	case CONN_CLOSING:
 	case CONN_STATE_MAX:
 		break;
@@ -214,7 +216,9 @@ set_poll(struct conn *c)
 		conn_close(c);
 		return;
 	}
-	if (c->out != NULL)
+	if (c->state == CONN_SENDING)
+		mask = 0;
+	else if (c->out != NULL)
 		mask = UV_WRITABLE | (wants_body(c) ? UV_READABLE : 0);
 	else if (is_receiving(c))
 		mask = wants_body(c) ? UV_READABLE : 0;
@@ -226,6 +230,8 @@ set_poll(struct conn *c)
 		mask = c->request->handler != NULL ? UV_DISCONNECT : 0;
 	else
 		mask = UV_READABLE;
+	if (mask == UV_READABLE && c->http->sched != NULL)
+		mask |= UV_DISCONNECT; /* for is_seen_open */
 	if (mask == c->mask)
 		return;
 	c->mask = (uint8_t)mask;
@@ -304,7 +310,7 @@ drop_what_it_holds(struct conn *c)
 void
 conn_close(struct conn *c)
 {
-	bool has_lobby_pin = c->is_waiting;
+	bool has_lobby_pin = c->is_waiting, is_sending = c->state == CONN_SENDING;
 
 	if (c->state == CONN_CLOSING)
 		return;
@@ -317,7 +323,7 @@ conn_close(struct conn *c)
 	lobby_remove(c, true);
 	if (c->has_poll)
 		uv_close((uv_handle_t *)&c->poll, on_closed);
-	if (c->fd >= 0)
+	if (c->fd >= 0 && !is_sending)
 		(void)close(c->fd);
 	c->fd = -1;
 	/* Who waits for room learns that there will be none; last, since it may free the request. */
@@ -497,26 +503,64 @@ is_health_check(const struct conn *c)
 	return agent != NULL && strcmp(agent, "brood") == 0;
 }
 
-void
-conn_answered(struct conn *c)
+/* Counts the request and takes it from c. Returns it, for request_put(). */
+static struct brood_request *
+end_request(struct conn *c)
 {
 	struct brood_http *http = c->http;
+	struct brood_request *r = c->request;
 	bool is_open = c->state != CONN_CLOSING;
 	bool is_counted = (is_open || c->has_moved) && !is_health_check(c);
 
-	http->loop->n_errors += is_counted && c->request->is_error;
-	waiter_end(&c->request->room);
-	waiter_end(&c->request->body);
-	request_leave_task(c->request);
-	request_put(c->request);
+	http->loop->n_errors += is_counted && r->is_error;
+	waiter_end(&r->room);
+	waiter_end(&r->body);
+	request_leave_task(r);
 	c->request = NULL;
 	c->has_answered = true;
 	c->is_parked = false;
 	if (is_counted && http->options.on_served != NULL)
 		http->options.on_served(1, http->options.data);
-	if (is_open && !c->is_consuming)
+	return r;
+}
+
+void
+conn_answered(struct conn *c)
+{
+	request_put(end_request(c));
+	if (c->state != CONN_CLOSING && !c->is_consuming)
 		flush_and_settle(c);
 	unpin(c);
+}
+
+int
+conn_answer_unlocked(struct conn *c, const void *body, size_t len)
+{
+	struct brood_sched *sched = c->http->sched;
+	struct brood_request *r;
+	struct out_answer answer;
+	struct out *unsent = NULL;
+	int result;
+
+	out_take(c, &answer);
+	set_state(c, CONN_SENDING);
+	r = end_request(c);
+	(void)sched_swap_lock(NULL);
+	result = out_send_answer(&answer, body, len, &unsent);
+	(void)sched_swap_lock(sched);
+	request_put(r);
+	if (result < 0 || c->state == CONN_CLOSING) {
+		conn_close(c);
+		mem_free(unsent);
+		(void)close(answer.fd);
+	} else {
+		c->out = unsent;
+		set_state(c, state_now(c)); /* conn_close() owns the descriptor again */
+		settle(c);
+	}
+	unpin(c);
+	/* Without threads, an answer that fits the buffer succeeds before it is written. */
+	return len > HTTP_OUT_MAX - answer.len ? result : 0;
 }
 
 /* Where the connection's end is that of the body, only a reset tells the client that something is missing. The
@@ -654,7 +698,7 @@ hand_out(struct conn *c)
 		task = brood_go(c->http->loop, c->http->stack_bytes, run_in_task, r);
 	if (task != NULL) {
 		brood_detach(task);
-		c->ended_early = is_busy(c) && conn_is_gone(c);
+		c->ended_early = is_busy(c) && !c->is_seen_open && conn_is_gone(c);
 		return;
 	}
 	r->is_handed = false;
@@ -887,7 +931,10 @@ on_poll(uv_poll_t *poll, int status, int events)
 	struct brood_loop *loop = c->http->loop;
 
 	brood_enter(loop);
-	if (status < 0 || (events & UV_PRIORITIZED) != 0)
+	c->is_seen_open = (c->mask & ~events & UV_DISCONNECT) != 0;
+	if (c->state == CONN_SENDING)
+		set_poll(c); /* The event comes again afterward. */
+	else if (status < 0 || (events & UV_PRIORITIZED) != 0)
 		conn_close(c);
 	else if (c->out != NULL && ((events & UV_WRITABLE) != 0 || !wants_body(c)))
 		write_rest(c);
@@ -901,6 +948,7 @@ on_poll(uv_poll_t *poll, int status, int events)
 		consume_rest(c);
 	else
 		read_some(c);
+	c->is_seen_open = false;
 	brood_leave(loop);
 }
 
@@ -1034,6 +1082,7 @@ conn_on_due(struct wheel_node *node)
 		if (!is_coming(c) && !is_given_a_turn(c))
 			end_late(c);
 		return;
+	case CONN_SENDING:
 	case CONN_CLOSING:
 	case CONN_STATE_MAX:
 		return;

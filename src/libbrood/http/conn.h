@@ -9,6 +9,7 @@
  *   idle      | the next request                         | idle_ms; draining: idle grace
  *   busy      | the handler's answer, or room for it     | its matter; 30 s for room
  *             | more of the body, where it is a stream   | idle_ms
+ *   sending   | a task that writes without the lock      | one system call
  *   blocked   | room in the socket for what is answered  | 30 s without a byte taken
  *   lingering | the peer's close, after ours             | 2 s
  *   closing   | libuv's close callback, and the handler's answer for nobody
@@ -20,6 +21,10 @@
  * What is answered while the bytes of one read are gone through (all pipelined requests in it) is
  * gathered in the server's buffer and leaves in one write at the end; what is answered later is
  * written at once. Only what the socket does not take is kept here, and goes out by the loop.
+ *
+ * A scheduler's task releases the lock while it writes a whole answer. The request is over by then, and
+ * the loop leaves the connection alone. Only brood_http_free() can close it, and the task then closes
+ * the descriptor, so that its number is not reused during the write.
  *
  * A client that closes the connection, or its side of it, before the answer begins has left, and the
  * task of its request is cancelled. But some clients (nc -N, socat) close their side right behind the
@@ -64,6 +69,7 @@ enum conn_state {
 	CONN_INSIDE,
 	CONN_IDLE,
 	CONN_BUSY,
+	CONN_SENDING,
 	CONN_BLOCKED,
 	CONN_LINGERING,
 	CONN_CLOSING,
@@ -103,6 +109,7 @@ struct conn {
 	bool is_parked; /* busy, and bytes or an end that we do not take yet are there */
 	bool has_ended; /* the peer sends no more */
 	bool ended_early; /* it had ended when its request was handed out */
+	bool is_seen_open; /* the poll event that is being handled would have reported its end */
 	bool is_late; /* its time has passed, it has one turn more */
 };
 
@@ -130,6 +137,10 @@ bool conn_is_full(const struct conn *c);
 int conn_push(struct conn *c);
 /* The answer to its request is whole, the request no more. */
 void conn_answered(struct conn *c);
+/* Like out_write() of the body and then conn_answered(), but writes without the scheduler's lock. The
+ * caller must be a task of that scheduler that may release the lock, and out_can_take() must hold. body
+ * may point into the request. Returns as out_write(). */
+int conn_answer_unlocked(struct conn *c, const void *body, size_t len);
 /* Ends an answer that is not whole, so that the client notices it. The request is no more. */
 void conn_abort(struct conn *c);
 /* The client's address as text, or "". */

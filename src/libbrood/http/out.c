@@ -69,26 +69,31 @@ send_all(int fd, struct iovec *all, int n, int flags)
 	return sent;
 }
 
+/* Writes parts unless *out has earlier bytes, and adds what is left to *out. */
+static int
+send_or_keep(int fd, struct out **out, struct iovec *parts, int n, int flags)
+{
+	ssize_t sent = *out == NULL ? send_all(fd, parts, n, flags) : 0;
+
+	if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK)
+		return -EPIPE;
+	return keep(out, parts, n, sent > 0 ? (size_t)sent : 0) ? 0 : -ENOMEM;
+}
+
 /* Writes what is gathered, then parts. */
 static int
 send_parts(struct conn *c, struct iovec *parts, int n, int flags)
 {
 	struct brood_http *http = c->http;
 	struct iovec all[4] = {{.iov_base = http->out, .iov_len = http->out_len}};
-	ssize_t sent = 0;
+	int r;
 
 	if (n > 0)
 		memcpy(all + 1, parts, (size_t)n * sizeof *parts);
 	http->out_len = 0;
 	http->gatherer = NULL;
-	if (c->out == NULL) {
-		sent = send_all(c->fd, all, n + 1, flags);
-		if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK)
-			return fail(c, -EPIPE);
-	}
-	if (!keep(&c->out, all, n + 1, sent > 0 ? (size_t)sent : 0))
-		return fail(c, -ENOMEM);
-	return 0;
+	r = send_or_keep(c->fd, &c->out, all, n + 1, flags);
+	return r < 0 ? fail(c, r) : 0;
 }
 
 static int
@@ -166,6 +171,42 @@ out_room(struct conn *c, size_t len)
 		http->gatherer = c;
 	}
 	return http->out + http->out_len;
+}
+
+/* --- without the lock ------------------------------------------------------------------------ */
+
+bool
+out_can_take(const struct conn *c)
+{
+	return c->state == CONN_BUSY && c->out == NULL && c->http->gatherer == c &&
+	       c->http->out_len <= OUT_ANSWER_MAX;
+}
+
+void
+out_take(struct conn *c, struct out_answer *ret)
+{
+	struct brood_http *http = c->http;
+
+	ret->fd = c->fd;
+	ret->is_last = c->end != END_NOT;
+	ret->len = http->out_len;
+	memcpy(ret->data, http->out, ret->len);
+	http->out_len = 0;
+	http->gatherer = NULL;
+}
+
+int
+out_send_answer(struct out_answer *a, const void *body, size_t len, struct out **unsent)
+{
+	struct iovec parts[2] = {{a->data, a->len}, {(void *)body, len}};
+	bool fits = len <= sizeof a->data - a->len;
+
+	/* Copying a small body costs less than sendmsg(2). */
+	if (fits && len > 0) {
+		memcpy(a->data + a->len, body, len);
+		parts[0].iov_len += len;
+	}
+	return send_or_keep(a->fd, unsent, parts, fits ? 1 : 2, a->is_last && fits ? MSG_MORE : 0);
 }
 
 /* --- the rest -------------------------------------------------------------------------------- */

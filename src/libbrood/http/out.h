@@ -9,7 +9,18 @@
 #include <stddef.h>
 #include <sys/uio.h>
 
+#define OUT_ANSWER_MAX 2048
+
 struct conn;
+struct out;
+
+/* The beginning of an answer, in memory that no other thread uses. */
+struct out_answer {
+	int fd;
+	bool is_last; /* as for out_flush_last() */
+	size_t len;
+	char data[OUT_ANSWER_MAX];
+};
 
 /* Adds to what goes out. 0, or -EPIPE or -ENOMEM, then the connection is closed. At most 3 parts. */
 int out_write(struct conn *c, const void *data, size_t len);
@@ -23,5 +34,13 @@ int out_flush(struct conn *c);
 int out_flush_last(struct conn *c);
 /* The socket has room again. False: it took nothing after all, or the connection was closed. */
 bool out_send_rest(struct conn *c);
+
+/* True if c is busy, and its only unsent bytes are gathered and fit a struct out_answer. */
+bool out_can_take(const struct conn *c);
+/* Moves those bytes to *ret. */
+void out_take(struct conn *c, struct out_answer *ret);
+/* Writes a, and then len bytes of body. It needs no lock. If the socket does not take everything, *unsent,
+ * which must be NULL, gets the rest for c->out or mem_free(). Returns 0, -EPIPE or -ENOMEM. */
+int out_send_answer(struct out_answer *a, const void *body, size_t len, struct out **unsent);
 
 #endif
