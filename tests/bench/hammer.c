@@ -12,6 +12,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,6 +56,13 @@ ask(const struct client *c)
 		die("send");
 }
 
+/* h2o is measured with a redirect. */
+static bool
+has_good_status(const char *head)
+{
+	return memcmp(head, "HTTP/1.1 200", 12) == 0 || memcmp(head, "HTTP/1.1 302", 12) == 0;
+}
+
 /* How much of the answer is behind the first n bytes, which hold the whole head. */
 static long
 rest_of_answer(const char *data, size_t n)
@@ -64,7 +72,7 @@ rest_of_answer(const char *data, size_t n)
 	const char *value = memmem(data, n, length, sizeof length - 1);
 
 	errno = 0;
-	if (body == NULL || value == NULL || value > body || memcmp(data, "HTTP/1.1 200", 12) != 0)
+	if (body == NULL || value == NULL || value > body || !has_good_status(data))
 		die("the answer");
 	body += sizeof end - 1;
 	return strtol(value + sizeof length - 1, NULL, 10) - (data + n - body);

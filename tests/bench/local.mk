@@ -1,7 +1,8 @@
 # Long runs, not part of "make check": soak loads and kills, bench measures.
 # soak fails when a promise is broken. bench prints a missed goal, and fails only if it cannot measure.
-check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/plain_worker \
-	tests/bench/serial_worker tests/bench/sleeper tests/bench/take_worker tests/bench/threads tests/bench/turns
+check_PROGRAMS += tests/bench/binder tests/bench/constant tests/bench/floor tests/bench/hammer tests/bench/load \
+	tests/bench/plain_worker tests/bench/serial_worker tests/bench/sleeper tests/bench/take_worker \
+	tests/bench/threads tests/bench/turns
 if HAVE_LLHTTP
 check_PROGRAMS += tests/bench/ping
 endif

@@ -134,13 +134,13 @@ async def run_round(ports: dict[str, int], requests: list[Request]) -> list[list
 
 
 async def print_table(ports: dict[str, int], title: str, requests: list[Request], rounds: int) -> None:
-    print(f"\n    {title:34}{'mean':>8}{'lowest':>8}{'highest':>8}{'p99':>8}", flush=True)
+    print(f"\n    {title:34}{'mean':>8}{'lowest':>8}{'highest':>8}{'p99':>8}{'p99.9':>8}", flush=True)
     results = [await run_round(ports, requests) for _ in range(rounds)]
     for name, runs in zip(ports, zip(*results)):
         means = [statistics.fmean(waits) for waits in runs]
         pooled = sorted(itertools.chain(*runs))
         print(f"    {name:34}{statistics.median(means):8.1f}{min(means):8.1f}{max(means):8.1f}"
-              f"{pooled[len(pooled) * 99 // 100]:8.0f}")
+              f"{pooled[len(pooled) * 99 // 100]:8.0f}{pooled[len(pooled) * 999 // 1000]:8.0f}")
 
 
 async def compare(options: argparse.Namespace) -> None:
@@ -155,7 +155,7 @@ async def compare(options: argparse.Namespace) -> None:
                 print(f"{name}: skipped, because {program} is not in PATH")
         await asyncio.sleep(SETTLE_S)
         print(f"waiting time in ms; requests take {options.work_ms:g} ms on average\n"
-              f"the median, lowest and highest mean of {options.rounds} rounds, and the p99 of all")
+              f"the median, lowest and highest mean of {options.rounds} rounds, and percentiles of all")
         for kind, seconds in ("sleep", options.sleep), ("compute", options.compute):
             for load in options.loads if seconds > 0 else ():
                 await print_table(ports, f"requests that {kind}, {load}% load",
