@@ -98,6 +98,7 @@ DETAILS = {
                    "unread_ms?": COUNT}),
     "master_killed?": {"time": TIME, "text": TEXT},
     "primary_skipped?": BOOL,
+    "moved_link?": {"link": TEXT, "target": TEXT, "running": TEXT},
     "lost_message?": {"age_ms": COUNT, "text": TEXT},
     "oom_kill?": {"time": TIME, "count": COUNT}, "max_cpu?": {"throttled_ms": COUNT, "uptime_ms": COUNT},
 }

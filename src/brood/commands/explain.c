@@ -4,6 +4,7 @@
 #include "brood/commands/explain.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "brood/cli.h"
@@ -17,6 +18,23 @@
 #include "lib/proto/printable.h"
 #include "lib/util/clock.h"
 #include "lib/util/words.h"
+
+json_t *
+explain_find_moved_link(struct client *c, const char *app, uint64_t deadline_us)
+{
+	json_t *result = client_call(c, "describe", json_pack("{s:s}", "app", app), deadline_us, NULL);
+	const json_t *paths = json_object_get(json_object_get(result, "added"), "paths");
+	const json_t *path = json_array_get(paths, 0);
+	char *target = path ? realpath(text_of(path, "link"), NULL) : NULL;
+	json_t *moved = NULL;
+
+	if (target)
+		moved = json_pack("{s:s, s:o, s:s}", "link", text_of(path, "link"), "target",
+		    json_shown(target), "running", text_of(path, "target"));
+	free(target);
+	json_decref(result);
+	return moved;
+}
 
 void
 explain_print_heading(const struct cli *cli, const char *text)

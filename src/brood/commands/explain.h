@@ -6,16 +6,21 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #define EXPLAIN_QUERY_MS 10000
 #define EXPLAIN_QUOTE    "  | " /* precedes a line that the program wrote */
 
 struct cli;
+struct client;
 struct target;
 
 /* Calls method for the target's app and slot, or for the master's only app. Returns a new reference, or
  * prints the error, sets *ret_code and returns NULL. */
 json_t *explain_query(const struct cli *cli, struct target *t, const char *method, int *ret_code);
+/* Returns a new {"link", "target", "running"} if a release link leads away from the release that the app's
+ * workers are started in, or else NULL. */
+json_t *explain_find_moved_link(struct client *c, const char *app, uint64_t deadline_us);
 
 void explain_print_heading(const struct cli *cli, const char *text);
 
