@@ -33,16 +33,19 @@
 struct line {
 	char *from, *key; /* key NULL: no memory, d->failed */
 	struct str value;
+	unsigned source_line; /* of the setting that `from` begins with; 0 if unknown */
 	bool is_assigned; /* a variable that the command itself sets */
 };
 
 struct draft_app {
 	char name[NAME_BYTES_MAX + 1];
 	char *spelling, *script, *program;
+	char *source_file; /* with source_line, the place of a supervisord program */
+	unsigned source_line;
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
-	struct words command;
+	struct words command, processes;
 };
 
 /* --- memory -------------------------------------------------------------------------------- */
@@ -74,6 +77,8 @@ free_app(struct draft_app *app)
 	mem_free(app->spelling);
 	mem_free(app->script);
 	mem_free(app->program);
+	mem_free(app->source_file);
+	words_free(&app->processes);
 	str_free(&app->remarks);
 	words_free(&app->command);
 	free_lines(app->lines, app->lines_len);
@@ -557,9 +562,50 @@ draft_get_script(const struct draft_app *app)
 }
 
 void
-draft_set_program(struct draft *d, struct draft_app *app, const char *name)
+draft_set_program(struct draft *d, const struct about *at, const char *name)
 {
-	app->program = copy(d, name);
+	at->app->program = copy(d, name);
+	at->app->source_file = copy(d, at->file);
+	at->app->source_line = at->line;
+}
+
+void
+draft_add_process(struct draft *d, struct draft_app *app, const char *name)
+{
+	words_add(&app->processes, name);
+	d->failed |= app->processes.failed;
+}
+
+const struct words *
+draft_get_processes(const struct draft_app *app)
+{
+	return &app->processes;
+}
+
+void
+draft_set_source_line(struct draft_app *app, const char *setting, unsigned line)
+{
+	for (size_t i = 0; i < app->lines_len; i++) {
+		const char *from = app->lines[i].from;
+
+		if (from && word_begins(from, setting) && from[strlen(setting)] == '=')
+			app->lines[i].source_line = line;
+	}
+}
+
+void
+draft_add_source(const struct draft_app *app, const char *key, struct str *out)
+{
+	for (size_t i = 0; i < app->lines_len; i++) {
+		const struct line *l = &app->lines[i];
+
+		if (l->source_line == 0 || strcmp(l->key, key) != 0)
+			continue;
+		str_addf(out, "%s:%u: %.*s", app->source_file, l->source_line,
+		    (int)strcspn(l->from, "="), l->from);
+		return;
+	}
+	str_addf(out, "%s:%u", app->source_file, app->source_line);
 }
 
 const char *

@@ -69,8 +69,15 @@ const char *draft_app_spelling(const struct draft_app *app);
 void draft_set_script(struct draft_app *app, char *path);
 const char *draft_get_script(const struct draft_app *app);
 /* The supervisord program that the app stands for, alone or with others; otherwise NULL. Set it once. */
-void draft_set_program(struct draft *d, struct draft_app *app, const char *name);
+void draft_set_program(struct draft *d, const struct about *at, const char *name);
 const char *draft_get_program(const struct draft_app *app);
+/* The names that supervisord gives the app's processes, in the order of their slots. */
+void draft_add_process(struct draft *d, struct draft_app *app, const char *name);
+const struct words *draft_get_processes(const struct draft_app *app);
+/* Records the line of a program's setting, for the keys whose `from` begins with "SETTING=". */
+void draft_set_source_line(struct draft_app *app, const char *setting, unsigned line);
+/* Appends "FILE:LINE: SETTING" for the source of a program's key, or else "FILE:LINE" for its section. */
+void draft_add_source(const struct draft_app *app, const char *key, struct str *out);
 
 /* from: where the value comes from, in the foreign file's words; NULL for no comment. The value is
  * in the language of brood.conf. A key that is there already is replaced. */

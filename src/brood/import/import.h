@@ -40,6 +40,7 @@ struct world {
 	void (*glob)(void *arg, const char *pattern, struct words *ret);
 	bool (*has_user)(void *arg, const char *name); /* or uid */
 	const char *host;
+	char *const *environment; /* for ${NAME}, when the result is checked */
 	char *const *inheritable; /* the caller's NAME=VALUE entries that an app may get */
 	/* The user who imports lacks the right to intercept system calls of a program without no_new_privs. */
 	bool is_restricted;
@@ -93,6 +94,11 @@ int import_supervisord(struct import *im, const char *text, size_t len, struct e
 /* files: services, or the sockets and timers of some, as paths or as names that systemd knows. It
  * reads them itself. Also another negative errno: one that is the only one cannot be read. */
 int import_systemd(struct import *im, const struct words *files, struct err *e);
+
+/* Appends a message about text, which was rendered from the supervisord programs in d and loaded as `path`.
+ * A leading "PATH:LINE:COLUMN" becomes the place in the user's own file. */
+void import_add_relocated(const struct draft *d, const char *text, const char *path,
+    const char *message, struct str *out);
 
 /* Returns PM2's home as an absolute path (mem_free()), or NULL without memory. pm2_home and home are the
  * variables PM2_HOME and HOME, or NULL; a relative pm2_home starts at directory. */

@@ -388,6 +388,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .glob = world_glob,
 	    .has_user = world_has_user,
 	    .host = host,
+	    .environment = environ,
 	    .can_intercept_as_root = world_can_intercept_as_root,
 	    .has_landlock = landlock_abi() >= LANDLOCK_ABI_SCOPES,
 	    .is_restricted = is_restricted()};
@@ -432,21 +433,40 @@ collect_includes(void *arg, const char *pattern, struct words *ret)
 	world_glob(NULL, pattern, arg);
 }
 
-void
-importfile_list_includes(const char *path, struct words *out)
+/* Translates a supervisord configuration, ignoring errors. Adds its programs to out, which may be NULL. */
+static void
+skim_supervisord(const char *path, const struct world *world, struct words *out)
 {
-	const struct world world = {.arg = out, .read = world_read, .glob = collect_includes};
 	char *directory = import_path(path, "..");
-	struct import im = {.world = &world, .directory = directory};
+	struct import im = {.world = world, .directory = directory};
 	struct str text = {0};
 	struct err ignored = {0};
 
 	draft_init(&im.draft, importfile_formats[FORMAT_SUPERVISORD], path);
 	if (directory && read_file(path, &text) == 0)
 		(void)import_supervisord(&im, str_text(&text), text.len, &ignored);
+	for (size_t i = 0; out && !im.draft.failed && i < im.draft.apps_len; i++)
+		words_add(out, draft_get_program(im.draft.apps[i]));
 	draft_done(&im.draft);
 	str_free(&text);
 	mem_free(directory);
+}
+
+void
+importfile_list_includes(const char *path, struct words *out)
+{
+	const struct world world = {.arg = out, .read = world_read, .glob = collect_includes};
+
+	skim_supervisord(path, &world, NULL);
+}
+
+void
+importfile_list_programs(const char *path, struct words *out)
+{
+	const struct world world = {
+	    .read = world_read, .variable = world_variable, .glob = world_glob};
+
+	skim_supervisord(path, &world, out);
 }
 
 /* --- notes --------------------------------------------------------------------------------- */

@@ -24,6 +24,7 @@ src_brood_import_libimport_a_SOURCES = \
 	src/brood/import/splitwords.h \
 	src/brood/import/supervisord.c \
 	src/brood/import/supervisord.h \
+	src/brood/import/supervisord_keys.c \
 	src/brood/import/supervisord_output.c \
 	src/brood/import/supervisord_program.c \
 	src/brood/import/supervisord_value.c \

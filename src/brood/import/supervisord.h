@@ -38,6 +38,8 @@ struct sup {
 	struct words names, values; /* environment of [supervisord] */
 	struct sup_log *logs; /* the files that the draft already writes to */
 	size_t logs_len;
+	bool has_brood_keys;
+	struct str key_error; /* about the first brood.KEY that could not be written */
 	/* the program at hand */
 	const struct ini_section *section;
 	struct about at;
@@ -89,6 +91,13 @@ enum log_target sup_log_target(struct sup *s, const char *key, struct str *path)
 void sup_log_to(struct sup *s, const char *key, const char *path, const char *err_path);
 void sup_add_log(struct sup *s);
 void sup_add_socket(struct sup *s);
+
+/* supervisord_keys.c */
+#define SUP_BROOD_PREFIX "brood."
+/* Writes the program's brood.KEY settings. Call it last, because they replace translated keys. */
+void sup_add_brood_keys(struct sup *s);
+/* Checks those of all programs. Returns 0, -ENOMEM, or -EINVAL with "FILE:LINE: text". */
+int sup_check_brood_keys(const struct sup *s, struct err *e);
 
 /* supervisord_program.c */
 bool sup_is_program(const struct ini_section *section);

@@ -27,10 +27,13 @@ static enum keep_wrapper
 choose_wrapper(struct sup *s)
 {
 	const struct ini_section *own = s->section;
+	const struct ini_option *take = sup_option(s, SUP_BROOD_PREFIX "take");
+	bool wants_cluster = s->im->wants_cluster ||
+	    (take && word_is(str_text(&take->value), (const char *const[]){"node", "auto", NULL}));
 	struct str user = {0};
 	bool is_held;
 
-	if (!s->im->is_direct || s->im->wants_cluster || s->fcgi || s->x.numprocs != 1)
+	if (!s->im->is_direct || wants_cluster || s->fcgi || s->x.numprocs != 1)
 		return KEEP_NEVER;
 	if (!sup_has(s, "user"))
 		s->section = ini_find(&s->ini, "supervisord");
@@ -255,6 +258,28 @@ add_names(struct sup *s, const struct about *at)
 	str_free(&name);
 }
 
+/* Lists the names that supervisorctl shows. Unlike supervisord, brood accepts several processes with one
+ * name, which then stands for them all. */
+static void
+add_processes(struct sup *s, long count)
+{
+	const struct words *names = draft_get_processes(s->at.app);
+	long first = s->x.process_num;
+	struct str name = {0};
+
+	s->quiet = true;
+	for (; s->x.process_num - first < count; s->x.process_num++) {
+		if (!sup_get_literal(s, "process_name", &name))
+			str_add(&name, s->x.program);
+		s->im->draft.failed |= str_failed(&name);
+		if (names->len == 0 || strcmp(names->items[0], str_text(&name)) != 0)
+			draft_add_process(&s->im->draft, s->at.app, str_text(&name));
+	}
+	s->quiet = false;
+	s->x.process_num = first;
+	str_free(&name);
+}
+
 static void
 add_environment(struct sup *s)
 {
@@ -360,7 +385,7 @@ note_key(struct sup *s, const char *key)
 	    "stdout_events_enabled", "stderr_events_enabled", NULL};
 	static const char *const syslogs[] = {"stdout_syslog", "stderr_syslog", NULL};
 
-	if (word_is(key, read))
+	if (word_is(key, read) || word_begins(key, SUP_BROOD_PREFIX))
 		return;
 	for (size_t i = 0; i < sizeof(dependent_keys) / sizeof(dependent_keys[0]); i++) {
 		if (strcmp(key, dependent_keys[i].key) != 0)
@@ -451,7 +476,7 @@ static void
 fill_app(struct sup *s, bool split)
 {
 	sup_read_environment(s, &s->x.names, &s->x.values);
-	draft_set_program(&s->im->draft, s->at.app, s->x.program);
+	draft_set_program(&s->im->draft, &s->at, s->x.program);
 	add_command(s);
 	add_directory(s);
 	add_workers(s, split);
@@ -466,7 +491,12 @@ fill_app(struct sup *s, bool split)
 	add_limit(s);
 	sup_add_log(s);
 	add_environment(s);
+	add_processes(s, split ? 1 : s->x.numprocs);
 	note_rest(s);
+	sup_add_brood_keys(s);
+	for (size_t i = 0; i < s->section->options_len; i++)
+		draft_set_source_line(
+		    s->at.app, s->section->options[i].key, s->section->options[i].line);
 	reset_expansions(s);
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "broodd/launch/advice.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/procfs.h"
@@ -161,7 +162,7 @@ void
 binder_warn_of_privileges(struct loop *l, const struct launch *la)
 {
 	const struct log_who who = {.app = la->app->name, .slot = -1};
-	const char *remedy = l->options.adhoc ? "--set no_new_privs=no" : "no_new_privs = no";
+	const char *remedy = ADVICE_SETTING(l, "no_new_privs", "no");
 	char *path = NULL;
 	struct elf elf;
 
@@ -285,11 +286,12 @@ hint_at_listen(struct loop *l, const struct launch *la, const struct log_who *wh
 	if (binder_check(la, NULL) == 0)
 		tell(l, LOG_LEVEL_WARN, "binds_itself", who,
 		    "%s; name the address that it binds, as in %s%s", cause,
-		    l->options.adhoc ? "-l \"*:PORT\"" : "listen = *:PORT",
+		    advice_choose_form(l, "listen = *:PORT", "-l \"*:PORT\"", "brood.listen=*:PORT"),
 		    socket_plan_wants_interception(la->app) ? "" : ", and set take = bind");
 	else
 		tell(l, LOG_LEVEL_WARN, "binds_itself", who, "%s; run one copy, with %s", cause,
-		    l->options.adhoc ? "--single --no-offer" : "mode = single and offer = none");
+		    advice_choose_form(l, "mode = single and offer = none", "--single --no-offer",
+		        "numprocs=1 and brood.mode=single"));
 }
 
 void

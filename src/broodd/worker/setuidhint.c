@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
@@ -41,8 +42,7 @@ on_line(void *arg, const char *line, size_t len)
 		output_source_tap(p->output, NULL, NULL);
 		tell(p->loop, LOG_LEVEL_WARN, "privileges_denied", &who,
 		    "%s cannot gain its privileges, because no_new_privs is on; to allow it, use %s",
-		    program,
-		    p->loop->options.adhoc ? "--set no_new_privs=no" : "no_new_privs = no");
+		    program, ADVICE_SETTING(p->loop, "no_new_privs", "no"));
 		return;
 	}
 }

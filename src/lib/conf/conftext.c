@@ -301,8 +301,8 @@ is_replaced(const struct conf_edit *edit, enum section_kind kind, const char *ke
 }
 
 /* Returns where a relative path begins in the value, as in "log=file:my.log", or NULL. */
-static const char *
-find_relative_path(const char *setting)
+const char *
+conf_text_find_relative_path(const char *setting)
 {
 	static const char *const heads[] = {
 	    "directory=", "dotenv=", "env_file=", "log=file:", "log_err=file:", "log_copy=", NULL};
@@ -324,7 +324,7 @@ add_settings(struct parts *p, const struct conf_edit *edit, enum section_kind ki
 		if (!setting)
 			continue;
 		value = strchr(setting, '=') + 1;
-		path = edit->directory ? find_relative_path(setting) : NULL;
+		path = edit->directory ? conf_text_find_relative_path(setting) : NULL;
 		(void)snprintf(key, sizeof(key), "%.*s", (int)(value - setting - 1), setting);
 		/* An unknown key stays, so that conf_load() reports it. */
 		if (!*value && !edit->appends && schema_find(kind, key) < schema_len)

@@ -38,6 +38,8 @@ bool conf_text_can_hold(const char *entry);
 void conf_text_list_keys(const char *text, const char *app, struct words *out);
 /* Adds the names of the variables that override the inherited ones, except those that differ from slot to slot. */
 void conf_text_list_given(const char *text, struct words *out);
+/* Returns the relative path that ends a KEY=VALUE setting, or NULL if it has none. */
+const char *conf_text_find_relative_path(const char *setting);
 
 /* All lists end with NULL, and may be NULL. */
 struct conf_edit {
