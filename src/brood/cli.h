@@ -58,7 +58,8 @@ struct cli {
 	bool all_users;
 	bool dashes; /* "--": what follows is a command */
 	bool bare; /* brood without a verb */
-	/* Only `brood pm2` sets these. */
+	/* Only `brood pm2` and `brood supervisorctl` set these. */
+	bool is_supervisorctl;
 	bool raw; /* logs: no prefix */
 	bool stop_first; /* a restart rather than a reload; see `deploy` in brood-protocol(7) */
 	const struct fileapps_input *pm2;

@@ -12,7 +12,7 @@
 #include "brood/commands.h"
 #include "brood/commands/apply.h"
 #include "brood/direct/fileapps.h"
-#include "brood/direct/rival.h"
+#include "brood/direct/preflight.h"
 #include "brood/direct/update.h"
 #include "brood/fanout.h"
 #include "brood/resolve.h"
@@ -298,34 +298,15 @@ stop_by_priority(const struct cli *cli, struct fileapps *fa)
 	return code;
 }
 
-/* `brood run` only warns, because earlier versions ran the file regardless. */
-static int
-check_rival(const struct cli *cli, const struct fileapps *fa)
-{
-	pid_t pid = fa->file.format == FORMAT_SUPERVISORD ? rival_find(fa->file.path) : 0;
-
-	if (pid == 0)
-		return CLI_OK;
-	if (cli->dry_run || cli->verb->file == FILE_RUNS) {
-		cli_hint(cli,
-		    "warning: supervisord (pid %d) is still running %s; stop it, or every program will run twice",
-		    (int)pid, fa->file.file);
-		return CLI_OK;
-	}
-	cli_fail(cli, CLI_FAILED,
-	    "nothing was changed: supervisord (pid %d) is still running %s, so every program would run twice",
-	    (int)pid, fa->file.file);
-	cli_hint(cli, "stop it, and keep it from starting at boot; on Debian, run "
-	              "`systemctl disable --now supervisor`");
-	return CLI_FAILED;
-}
-
 int
 direct_start(struct fileapps *fa)
 {
 	const struct cli *cli = fa->file.cli;
-	int code = check_rival(cli, fa);
+	int code = fa->file.format == FORMAT_SUPERVISORD ? preflight_check_rival(cli, fa->file.path)
+	                                                 : CLI_OK;
 
+	if (code == CLI_OK && fa->origin.file)
+		code = preflight_check_owner(fa);
 	if (code != CLI_OK)
 		return code;
 	if (cli->verb->file == FILE_RUNS)

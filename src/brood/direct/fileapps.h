@@ -42,6 +42,10 @@ struct fileapps {
  * can be stopped while it is broken. */
 int fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret);
 void fileapps_done(struct fileapps *fa);
+/* Returns the app's supervisord group, or NULL. */
+const char *fileapps_get_group(const struct fileapps *fa, const struct fileapp *app);
+/* Returns a new array of supervisord's names for the processes of an app that is in the draft. */
+json_t *fileapps_list_processes(const struct fileapps *fa, const struct fileapp *app);
 /* Appends why the app's name belongs to something else. Returns false if it does not. */
 bool fileapps_add_conflict(const struct fileapps *fa, const struct fileapp *app, struct str *out);
 /* Returns why the app must not be started or replaced (mem_free()), or NULL. */

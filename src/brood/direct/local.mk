@@ -6,6 +6,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/direct/fileapps.h \
 	src/brood/direct/origin.c \
 	src/brood/direct/origin.h \
+	src/brood/direct/preflight.c \
+	src/brood/direct/preflight.h \
 	src/brood/direct/rival.c \
 	src/brood/direct/rival.h \
 	src/brood/direct/roster.c \

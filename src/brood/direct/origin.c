@@ -6,10 +6,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "brood/import/import.h"
+#include "brood/import/importfile.h"
 #include "brood/start/project.h"
 #include "lib/client/member.h"
 #include "lib/proto/fields.h"
@@ -20,11 +19,7 @@
 bool
 origin_is_same_file(const char *a, const char *b)
 {
-	struct stat x, y;
-
-	if (stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino)
-		return true;
-	return project_is_other_release(a, b);
+	return project_is_same_file(a, b) || project_is_other_release(a, b);
 }
 
 /* name may also be a whole NAME=VALUE entry. */
@@ -46,14 +41,21 @@ add_unless_set(struct origin *o, const char *entry)
 		words_add(&o->environment, entry);
 }
 
+static bool
+is_basic_variable(const char *entry)
+{
+	return word_begins(entry, "PATH=") || word_begins(entry, "LANG=");
+}
+
 static void
-add_own_variables(struct origin *o)
+add_own_variables(struct origin *o, enum origin_variables which)
 {
 	struct words own = {0};
 
 	foreign_add_passable(&own, environ);
 	for (size_t i = 0; i < own.len; i++)
-		add_unless_set(o, own.items[i]);
+		if (which != ORIGIN_BARE || is_basic_variable(own.items[i]))
+			add_unless_set(o, own.items[i]);
 	o->environment.failed |= own.failed;
 	words_free(&own);
 }
@@ -72,6 +74,39 @@ recall_memo(struct origin *o, const json_t *memo)
 		o->directory = mem_strdup(directory);
 }
 
+/* Returns true if the file has one of the programs that came from source, a member of a memo. */
+static bool
+shares_program(const char *file, json_t *roster, const json_t *source)
+{
+	struct words programs = {0};
+	bool is_shared = false;
+	const char *name;
+	json_t *entry;
+
+	importfile_list_programs(file, &programs);
+	json_object_foreach(roster, name, entry)
+	{
+		const json_t *memo = json_object_get(entry, "memo");
+
+		if (programs.len > 0 && json_equal(json_object_get(memo, "source"), source))
+			is_shared |= word_is(text_of(json_object_get(memo, "programs"), name),
+			    (const char *const *)programs.items);
+	}
+	words_free(&programs);
+	return is_shared;
+}
+
+/* Unrelated sites can be in a directory called "releases" too. As for a brood.conf, the evidence is a
+ * `current` link or a common program. */
+static bool
+is_from_other_release(const char *file, const char *source, json_t *roster, const json_t *entry)
+{
+	const json_t *stored = json_object_get(json_object_get(entry, "memo"), "source");
+
+	return *source && project_is_other_release(file, source) &&
+	       (project_has_current_link(file) || shares_program(file, roster, stored));
+}
+
 static int
 find_apps(struct origin *o, json_t *roster)
 {
@@ -83,10 +118,14 @@ find_apps(struct origin *o, json_t *roster)
 	{
 		json_t *memo = json_deep_copy(json_object_get(entry, "memo"));
 		const char *source;
+		bool is_same;
 
 		fields_restore_texts(memo);
 		source = text_of(memo, "source");
-		if (*source && origin_is_same_file(o->file, source)) {
+		is_same = project_is_same_file(o->file, source);
+		if (is_same && !o->applied_as)
+			o->applied_as = mem_strdup(source);
+		if (is_same || is_from_other_release(o->file, source, roster, entry)) {
 			r |= json_object_set(o->apps, name, entry);
 			recall_memo(o, memo);
 		}
@@ -96,7 +135,7 @@ find_apps(struct origin *o, json_t *roster)
 }
 
 int
-origin_load(const char *file, json_t *roster, bool updates_env, struct origin *ret)
+origin_load(const char *file, json_t *roster, enum origin_variables which, struct origin *ret)
 {
 	char *cwd = cwd_as_linked(getenv("PWD"));
 	int r;
@@ -106,11 +145,11 @@ origin_load(const char *file, json_t *roster, bool updates_env, struct origin *r
 		return -errno;
 	ret->file = import_path(cwd, file);
 	ret->apps = json_object();
-	if (updates_env)
-		add_own_variables(ret);
+	if (which == ORIGIN_UPDATE)
+		add_own_variables(ret, which);
 	r = ret->file ? find_apps(ret, roster) : -ENOMEM;
 	if (ret->environment.len == 0)
-		add_own_variables(ret);
+		add_own_variables(ret, which);
 	if (ret->directory)
 		mem_free(cwd);
 	else
@@ -122,6 +161,7 @@ void
 origin_done(struct origin *o)
 {
 	mem_free(o->file);
+	mem_free(o->applied_as);
 	mem_free(o->directory);
 	words_free(&o->environment);
 	json_decref(o->apps);

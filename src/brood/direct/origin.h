@@ -13,13 +13,20 @@
 
 struct origin {
 	char *file, *directory; /* absolute */
+	char *applied_as; /* the path by which an app knows this very file, or NULL */
 	struct words environment; /* NAME=VALUE; the caller's, if no app remembers any */
 	json_t *apps; /* the part of the roster that came from this file, in any release */
 };
 
-/* With updates_env, the caller's variables override the remembered ones. Returns 0 or a negative errno. Call
- * origin_done() in either case. */
-int origin_load(const char *file, json_t *roster, bool updates_env, struct origin *ret);
+/* How the caller's variables are used. */
+enum origin_variables {
+	ORIGIN_INHERIT, /* only if no app remembers any */
+	ORIGIN_BARE, /* likewise, but only PATH and LANG */
+	ORIGIN_UPDATE, /* they override the remembered ones */
+};
+
+/* Returns 0 or a negative errno. Call origin_done() in either case. */
+int origin_load(const char *file, json_t *roster, enum origin_variables which, struct origin *ret);
 void origin_done(struct origin *o);
 /* Adds the directory and the environment to an app's memo (roster.h). */
 void origin_add_to_memo(const struct origin *o, json_t *memo);

@@ -7,16 +7,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "brood/direct/origin.h"
 #include "brood/import/importfile.h"
+#include "brood/import/sections.h"
+#include "brood/start/conffile.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
+#include "lib/util/cwd.h"
+#include "lib/util/err.h"
 #include "lib/util/mem.h"
 
 struct search {
 	const char *file;
-	pid_t found;
+	struct rival found;
 };
 
 static ssize_t
@@ -26,6 +32,47 @@ read_proc_file(pid_t pid, const char *name, char *buf, size_t size)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
 	return proc_read_small(path, buf, size);
+}
+
+/* Returns true if supervisord switches to that user when it runs the file. */
+static bool
+is_configured_user(const char *file, uid_t uid)
+{
+	const struct ini_option *user;
+	struct err ignored = {0};
+	struct str text = {0};
+	struct ini ini = {0};
+	struct cred_user account;
+	bool is_named = false;
+
+	conffile_add_text(file, &text);
+	(void)ini_add(&ini, file, "/", str_text(&text), text.len, &ignored);
+	user = ini_option(ini_find(&ini, "supervisord"), "user");
+	if (user && cred_lookup(str_text(&user->value), NULL, &account) == 0) {
+		is_named = account.uid == uid;
+		cred_user_free(&account);
+	}
+	ini_free(&ini);
+	str_free(&text);
+	return is_named;
+}
+
+/* This goes by the real user ID, since a setuid program lends anyone another effective one. */
+static bool
+has_credible_user(pid_t pid, const char *file)
+{
+	static const char label[] = "\nUid:";
+	char status[4096];
+	const char *at;
+	struct stat st;
+	uid_t uid;
+
+	if (read_proc_file(pid, "status", status, sizeof(status)) <= 0 ||
+	    !(at = strstr(status, label)))
+		return false;
+	uid = (uid_t)strtoul(at + strlen(label), NULL, 10);
+	return uid == 0 || uid == geteuid() || (stat(file, &st) == 0 && st.st_uid == uid) ||
+	       is_configured_user(file, uid);
 }
 
 /* Returns supervisord's own arguments, or NULL for any other program. */
@@ -66,9 +113,9 @@ locate_for_process(pid_t pid, const char *name)
 	size_t len = 0;
 
 	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)pid);
-	cwd = realpath(link, NULL);
+	cwd = pid > 0 ? realpath(link, NULL) : cwd_as_linked(getenv("PWD"));
 	directories[0] = *name == '/' ? "/" : cwd;
-	if (proc_environ(pid, &bytes, &len) == 0 && len > 0 && bytes[len - 1] == '\0')
+	if (pid > 0 && proc_environ(pid, &bytes, &len) == 0 && len > 0 && bytes[len - 1] == '\0')
 		directories[1] = proc_environ_find(bytes, len, "PWD");
 	for (size_t i = 0; i < 2 && !path; i++) {
 		path = directories[i] ? import_path(directories[i], name) : NULL;
@@ -83,9 +130,9 @@ locate_for_process(pid_t pid, const char *name)
 }
 
 /* Without -c, supervisord takes the first file that exists: beside its bin directory, in its working
- * directory, or in /etc. Returns as locate_for_process(). */
-static char *
-locate_default(pid_t pid, const char *script)
+ * directory, or in /etc. */
+char *
+rival_locate_default(pid_t pid, const char *script)
 {
 	static const char *const names[] = {"../../etc/supervisord.conf", "../../supervisord.conf",
 	    "supervisord.conf", "etc/supervisord.conf", "/etc/supervisord.conf",
@@ -104,15 +151,16 @@ locate_default(pid_t pid, const char *script)
 	return path;
 }
 
+/* A stranger's file is never opened, because reading it could block. */
 static bool
-is_running_file(pid_t pid, char *const *args, const char *file)
+is_running_file(pid_t pid, char *const *args, const char *file, bool is_credible)
 {
 	const char *option = find_configuration_option(args);
-	char *path = option ? locate_for_process(pid, option) : locate_default(pid, args[-1]);
+	char *path = option ? locate_for_process(pid, option) : rival_locate_default(pid, args[-1]);
 	bool is_running = path && origin_is_same_file(file, path);
 	struct words includes = {0};
 
-	if (path && !is_running)
+	if (path && !is_running && is_credible)
 		importfile_list_includes(path, &includes);
 	for (size_t i = 0; i < includes.len; i++)
 		is_running |= origin_is_same_file(file, includes.items[i]);
@@ -126,7 +174,7 @@ check_process(void *arg, pid_t pid)
 {
 	struct search *s = arg;
 	char line[4096];
-	ssize_t len = s->found ? 0 : read_proc_file(pid, "cmdline", line, sizeof(line));
+	ssize_t len = s->found.is_credible ? 0 : read_proc_file(pid, "cmdline", line, sizeof(line));
 	struct words argv = {0};
 	char *const *args;
 
@@ -134,12 +182,16 @@ check_process(void *arg, pid_t pid)
 		words_add(&argv, line + at);
 	args = argv.len > 0 ? skip_to_arguments(argv.items) : NULL;
 	/* In a container, the same path is another file. */
-	if (args && !proc_is_in_container(pid) && is_running_file(pid, args, s->file))
-		s->found = pid;
+	if (args && !proc_is_in_container(pid)) {
+		bool is_credible = has_credible_user(pid, s->file);
+
+		if (is_running_file(pid, args, s->file, is_credible))
+			s->found = (struct rival){pid, is_credible};
+	}
 	words_free(&argv);
 }
 
-pid_t
+struct rival
 rival_find(const char *file)
 {
 	struct search s = {.file = file};

@@ -4,10 +4,20 @@
 #ifndef BROOD_DIRECT_RIVAL_H
 #define BROOD_DIRECT_RIVAL_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
-/* Returns the pid of a supervisord whose configuration is or includes file, an absolute path. Returns 0 if
- * /proc shows none. */
-pid_t rival_find(const char *file);
+struct rival {
+	pid_t pid; /* 0 if /proc shows none */
+	/* Anyone can give a process that name. This one runs as root, the caller, the file's owner or the
+	 * user that its [supervisord] section names. */
+	bool is_credible;
+};
+
+/* Finds a supervisord whose configuration is or includes file, an absolute path. Prefers a credible one. */
+struct rival rival_find(const char *file);
+/* Returns the absolute path (mem_free()) of the file that supervisord or supervisorctl would use without -c,
+ * or NULL. script: the path of that program. pid: its process, or 0 for the caller. */
+char *rival_locate_default(pid_t pid, const char *script);
 
 #endif

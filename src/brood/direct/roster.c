@@ -77,6 +77,16 @@ roster_is_pm2_app(const struct instance *in, const char *app)
 	return is_pm2;
 }
 
+bool
+roster_is_supervisord(const struct instance *in)
+{
+	json_t *memo = fetch_memo(in);
+	bool has_programs = json_object_get(memo, "programs") != NULL;
+
+	json_decref(memo);
+	return has_programs;
+}
+
 /* file is NULL for an instance that has a text. */
 static void
 add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
@@ -126,6 +136,8 @@ add_running(const struct instance *in, json_t *roster)
 		    is_adhoc ? NULL : text_of(in->status, "config"));
 		(void)json_object_set(json_object_get(roster, text_of(app, "name")), "state",
 		    json_object_get(app, "state"));
+		(void)json_object_set(json_object_get(roster, text_of(app, "name")), "status",
+		    json_array_get(apps, i));
 	}
 	str_free(&text);
 }

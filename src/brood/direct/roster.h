@@ -11,6 +11,7 @@
  *
  *	source		the absolute path of that file
  *	programs	app -> its [program:NAME], which may have become several apps
+ *	processes	app -> the names of its processes, by slot; missing up to 0.8.0
  *
  * and in the background:
  *
@@ -36,7 +37,7 @@ struct cli;
 struct instance;
 
 /* Returns a new object that maps app names to {"instance", "text", "memo", "spelling", "file", "state"}. An app
- * has "file" if a configuration file defines it, and "state" if its master answers.
+ * has "file" if a configuration file defines it, and "state" and its whole "status" if its master answers.
  * A stopped project appears only under its instance's name. */
 json_t *roster_load(const struct cli *cli);
 /* Returns the apps that a name such as "My App", "GROUP:*", "PROGRAM:" or "GROUP:PROGRAM" stands for, as
@@ -51,5 +52,7 @@ json_t *roster_parse_memo(const char *text);
 json_int_t roster_hash_home(const char *pm2_home);
 /* Returns true if the master's app came from an ecosystem file. */
 bool roster_is_pm2_app(const struct instance *in, const char *app);
+/* Returns true if the master's apps came from a supervisord file. */
+bool roster_is_supervisord(const struct instance *in);
 
 #endif

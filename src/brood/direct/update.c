@@ -11,6 +11,7 @@
 #include "brood/commands.h"
 #include "brood/commands/apply.h"
 #include "brood/direct/fileapps.h"
+#include "brood/direct/preflight.h"
 #include "brood/fanout.h"
 #include "brood/resolve.h"
 #include "brood/start/savedverb.h"
@@ -34,6 +35,7 @@ struct update {
 	struct update_step *steps; /* one for each app */
 	struct saved_list removals, deploys; /* fanout jobs */
 	json_t *plan; /* as a master would send it */
+	struct str errors; /* what a dry run has found, one to a line */
 };
 
 /* --- the plan ------------------------------------------------------------------------------- */
@@ -113,8 +115,8 @@ plan_app(struct fileapps *fa, size_t index, bool is_enabled, struct update *u)
 	    [UPDATE_START] = "start",
 	    [UPDATE_RELOAD] = "reload",
 	    [UPDATE_REMOVE] = "remove"};
-	static const struct update_step removal = {
-	    .action = UPDATE_REMOVE, .why = "not in the configuration"};
+	const struct update_step removal = {.action = UPDATE_REMOVE,
+	    .why = fa->file.cli->verb->run == cmd_delete ? "" : "not in the configuration"};
 	struct update_step *step = &u->steps[index];
 	struct fileapp *app = &fa->items[index];
 	struct str text = {0};
@@ -131,6 +133,8 @@ plan_app(struct fileapps *fa, size_t index, bool is_enabled, struct update *u)
 		u->removals.items[u->removals.len++] = (struct saved){.name = app->name};
 	} else if (step->action != UPDATE_KEEP) {
 		code = fileapps_add_instance(fa, app, &text);
+		if (code == CLI_OK && fa->file.cli->dry_run)
+			preflight_test_program(fa, app, &text, &u->errors);
 		u->deploys.items[u->deploys.len++] =
 		    (struct saved){.name = app->name, .next_text = text.data, .step = step};
 	}
@@ -253,6 +257,18 @@ carry_out(const struct cli *cli, const struct update *u)
 	return code;
 }
 
+void
+update_warn_of_settings(const struct cli *cli)
+{
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (!word_begins(cli->set.items[i], "master.") &&
+		    !word_ends(cli->set.items[i], "="))
+			cli_hint(cli,
+			    "the next update from the file drops this setting; to keep it, add "
+			    "brood.%s to the program's section",
+			    cli->set.items[i]);
+}
+
 int
 update_run(struct fileapps *fa)
 {
@@ -271,8 +287,12 @@ update_run(struct fileapps *fa)
 	fileapps_print_notes(fa);
 	for (size_t i = 0; has_memory && i < fa->len && code == CLI_OK; i++)
 		code = plan_app(fa, i, is_enabled, &u);
-	if (code == CLI_OK)
+	if (code == CLI_OK && u.errors.len > 0)
+		code = cli_fail(cli, CLI_CONFIG, "%.*s", (int)u.errors.len - 1, u.errors.data);
+	if (code == CLI_OK) {
+		update_warn_of_settings(cli);
 		code = carry_out(cli, &u);
+	}
 	if (is_enabled && !is_file_enabled(fa))
 		cli_hint(cli, "no enabled program is left; run `brood enable` after you add one");
 	for (size_t i = 0; i < u.deploys.len; i++)
@@ -280,6 +300,7 @@ update_run(struct fileapps *fa)
 	free(u.deploys.items);
 	free(u.removals.items);
 	free(u.steps);
+	str_free(&u.errors);
 	json_decref(u.plan);
 	return code;
 }

@@ -32,8 +32,8 @@ project_is_procfile(const char *path)
 	       word_begins(path_base(path), "Procfile.");
 }
 
-static bool
-is_same_file(const char *a, const char *b)
+bool
+project_is_same_file(const char *a, const char *b)
 {
 	struct stat x, y;
 
@@ -89,15 +89,16 @@ project_is_other_release(const char *file, const char *other)
 {
 	char *a = directory_of(file), *b = directory_of(other);
 	bool is_other = a && b && strcmp(path_base(file), path_base(other)) == 0 &&
-	                project_has_both(a, b) && project_is_same(a, b) && !is_same_file(a, b);
+	                project_has_both(a, b) && project_is_same(a, b) &&
+	                !project_is_same_file(a, b);
 
 	mem_free(a);
 	mem_free(b);
 	return is_other;
 }
 
-static bool
-has_current_link(const char *file)
+bool
+project_has_current_link(const char *file)
 {
 	char *directory = directory_of(file);
 	char *link = directory ? project_find_current(directory) : NULL;
@@ -233,14 +234,14 @@ fit_of(const struct project *p, const char *name, const char *other, const struc
 	const char *own_name = p->conf ? p->conf->master.name : NULL;
 	bool shares_app = false;
 
-	if (is_same_file(p->file, other))
+	if (project_is_same_file(p->file, other))
 		return FIT_FILE;
 	if (!other || !project_is_other_release(p->file, other) ||
 	    (own_name && strcmp(own_name, name) != 0))
 		return FIT_NONE;
 	for (size_t i = 0; i < apps->len && !shares_app; i++)
 		shares_app = has_app(p, apps->items[i]);
-	return shares_app || has_current_link(p->file) ? FIT_RELEASE : FIT_NONE;
+	return shares_app || project_has_current_link(p->file) ? FIT_RELEASE : FIT_NONE;
 }
 
 /* The instances that fit best so far. */
@@ -474,7 +475,8 @@ is_within(const char *top, const char *directory)
 	char *path = directory ? mem_strdup(directory) : NULL, *slash;
 	bool is_found;
 
-	while (!(is_found = is_same_file(top, path)) && path && (slash = strrchr(path, '/')))
+	while (
+	    !(is_found = project_is_same_file(top, path)) && path && (slash = strrchr(path, '/')))
 		*slash = '\0';
 	mem_free(path);
 	return is_found;
@@ -490,7 +492,7 @@ project_list_programs(
 	struct saved_list saved;
 	const struct saved *s;
 
-	if (has_current_link(p->file))
+	if (project_has_current_link(p->file))
 		project_cut_to_root(directory);
 	(void)saved_list_scan(cli, &saved, &ignored);
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
@@ -534,7 +536,7 @@ is_left_behind(const char *directory, const char *master_file)
 
 	if (link && word_begins(pwd, link) && word_begins(master_file, link))
 		add_in_release_of(&here, pwd, directory);
-	is_behind = is_same_file(here.data, ".");
+	is_behind = project_is_same_file(here.data, ".");
 	str_free(&here);
 	mem_free(link);
 	return is_behind;
@@ -604,7 +606,8 @@ find_by_name(const struct cli *cli, struct target *t, struct failure *f)
 	if (!t->file)
 		return 1;
 	file = project_file_of(&t->instance);
-	is_own = file && (is_same_file(t->file, file) || project_is_other_release(t->file, file));
+	is_own = file &&
+	         (project_is_same_file(t->file, file) || project_is_other_release(t->file, file));
 	mem_free(file);
 	return is_own ? 1
 	              : failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", t->instance_name,
@@ -633,7 +636,9 @@ rate_file(const char *file, const char *other)
 
 	mem_free(a);
 	mem_free(b);
-	return json_integer(is_same_file(file, other) ? FIT_FILE : is_own ? FIT_RELEASE : FIT_NONE);
+	return json_integer(project_is_same_file(file, other) ? FIT_FILE
+	                    : is_own                          ? FIT_RELEASE
+	                                                      : FIT_NONE);
 }
 
 /* Adds each name that is in use to `names`, with its enum fit. A running master counts more than a saved

@@ -67,8 +67,12 @@ void project_list_programs(
 bool project_has(const struct project *p, const char *name);
 /* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
 char *project_file_of(struct instance *in);
+/* Returns true if both paths lead to one existing file. Either may be NULL. */
+bool project_is_same_file(const char *a, const char *b);
 /* Returns true if both files are in different releases of one project, as the links point now. */
 bool project_is_other_release(const char *file, const char *other);
+/* Returns true if the file is in a release of a project that has a `current` link. */
+bool project_has_current_link(const char *file);
 
 /* Connects t->instance to the master that runs from t->file, or to the one that t names, which then has to
  * run from that file. If it runs another release, sets t->release_file and t->release_directory.
