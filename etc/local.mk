@@ -8,7 +8,7 @@ install-data-local:
 	test -e "$(brood_confdir)/brood.conf" || \
 		$(INSTALL_DATA) $(srcdir)/etc/brood.conf "$(brood_confdir)/brood.conf"
 
-uninstall-local: uninstall-pm2-links
+uninstall-local: uninstall-command-links
 	if cmp -s $(srcdir)/etc/brood.conf "$(brood_confdir)/brood.conf"; then \
 		rm -f "$(brood_confdir)/brood.conf"; \
 	fi

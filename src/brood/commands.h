@@ -91,6 +91,9 @@ int cmd_doctor(const struct cli *cli, struct target *t);
 /* pm2verb.c */
 int cmd_pm2(const struct cli *cli, struct target *t);
 
+/* ctlverb.c */
+int cmd_supervisorctl(const struct cli *cli, struct target *t);
+
 /* importverb.c */
 int cmd_import(const struct cli *cli, struct target *t);
 

@@ -126,7 +126,9 @@ fanout_run(const struct cli *cli, const struct saved_list *l, fanout_job_fn fn, 
 	for (size_t i = 0; i < l->len && !(in_turn && interrupt_pending()); i++) {
 		if (in_turn)
 			begin_fanout_job(cli, &l->items[i], fn, &fanout[i]);
-		if (end_fanout_job(&l->items[i], &fanout[i], results) != CLI_OK)
+		l->items[i].has_succeeded =
+		    end_fanout_job(&l->items[i], &fanout[i], results) == CLI_OK;
+		if (!l->items[i].has_succeeded)
 			code = CLI_FAILED;
 	}
 	if (results)

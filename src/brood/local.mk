@@ -38,7 +38,24 @@ include src/brood/import/local.mk
 include src/brood/logs/local.mk
 include src/brood/pm2/local.mk
 include src/brood/start/local.mk
+include src/brood/supervisorctl/local.mk
 
 bin_PROGRAMS += brood
 brood_SOURCES = src/brood/main.c
 brood_LDADD = $(CLI_LIBS)
+
+# The links are off PATH, so that they never hide a real PM2 or supervisorctl. They are relative, so that the
+# tree can be moved.
+command_links = pm2/pm2 pm2/pm2-runtime pm2/pm2-docker supervisor/supervisorctl
+command_link_dirs = "$(DESTDIR)$(pkgdatadir)/pm2" "$(DESTDIR)$(pkgdatadir)/supervisor"
+.PHONY: install-command-links uninstall-command-links
+install-exec-local: install-command-links
+install-command-links:
+	$(MKDIR_P) $(command_link_dirs)
+	for name in $(command_links); do \
+		ln -sfr "$(DESTDIR)$(bindir)/brood" "$(DESTDIR)$(pkgdatadir)/$$name" 2>/dev/null || \
+		ln -sf "$(bindir)/brood" "$(DESTDIR)$(pkgdatadir)/$$name" || exit; \
+	done
+uninstall-command-links:
+	for name in $(command_links); do rm -f "$(DESTDIR)$(pkgdatadir)/$$name"; done
+	-rmdir $(command_link_dirs) "$(DESTDIR)$(pkgdatadir)" 2>/dev/null

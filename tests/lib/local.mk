@@ -26,6 +26,7 @@ EXTRA_DIST += \
 	tests/lib/holder.py \
 	tests/lib/node.bash \
 	tests/lib/page.bash \
+	tests/lib/supervisord.bash \
 	tests/lib/recipe.bash \
 	tests/lib/recipe_go.bash \
 	tests/lib/recipe_node.bash \

@@ -483,6 +483,7 @@ END
 	for verb in $(brood help --names | awk -F '\t' '$1 == "verb" { print $2 }'); do
 		run -0 brood help "$verb"
 		[ "$verb" != pm2 ] || continue # it exits with 1, as PM2 does
+		[ "$verb" != supervisorctl ] || { run -2 brood supervisorctl --no-such-option && continue; }
 		run -64 brood "$verb" --no-such-option
 	done
 }

@@ -13,6 +13,13 @@ setup_file() {
 	same_server script "$OBSERVER"
 }
 
+@test "the installed supervisorctl link runs brood supervisorctl from a moved tree" {
+	printf '[program:a]\ncommand=true\n' > supervisord.conf
+	run -0 brood supervisorctl reread
+	[ "$output" = 'a: available' ]
+	[ "$("$STAGE/share/brood/supervisor/supervisorctl" reread)" = "$output" ]
+}
+
 @test "root, /usr/local: a linked Node.js program, directly and from a Procfile" {
 	install_for root
 	same_server direct "$NODE_OBSERVER"

@@ -1,28 +1,7 @@
 # A supervisord.conf in the background: `brood apply FILE` is `supervisorctl update`.
 
 load ../lib/common
-
-setup() {
-	common_setup
-	need jq
-	mkdir -p "$T/etc/conf.d" "$T/bin"
-	cd "$T/etc" || return
-	F=$T/etc/supervisord.conf
-	printf '[supervisord]\nlogfile=master.log\nidentifier=shop\n[include]\nfiles=conf.d/*.conf\n' > "$F"
-	printf '#!/bin/sh\nexit 127\n' > "$T/bin/systemctl" # as if it were not installed
-	chmod +x "$T/bin/systemctl"
-	PATH=$T/bin:$PATH
-}
-
-teardown() {
-	brood shutdown --all
-	common_teardown
-}
-
-# program NAME [LINE...]: writes conf.d/NAME.conf, with the LINEs from line 4 on
-program() {
-	printf '%s\n' "[program:$1]" 'command=sleep 1000' startsecs=0 "${@:2}" > "$T/etc/conf.d/$1.conf"
-}
+load ../lib/supervisord
 
 # plans STEPS ARG...: runs brood, whose plan must have these steps besides "keep"
 plans() {
@@ -31,19 +10,6 @@ plans() {
 	document=$(brood "${@:2}" --json) || return
 	echo "$document"
 	[ "$(jq -r '[.plan[] | select(.action != "keep") | "\(.action) \(.app)"] | join(", ")' <<< "$document")" = "$1" ]
-}
-
-# workers_are APP=COUNT...
-workers_are() {
-	local each
-
-	for each; do
-		[ "$(brood pid "${each%=*}" | wc -l)" = "${each#*=}" ] || return
-	done
-}
-
-has_variable() {
-	await_exec "$(brood pid "$1.0")" && brood env "$1.0" | grep -Fx "$2"
 }
 
 @test "apply starts, replaces and removes programs, and leaves the rest alone" {
@@ -66,7 +32,8 @@ has_variable() {
 	run -1 brood apply "$F"
 	[ "$(brood pid kept)" = "$kept" ]
 	has_variable new V=3
-	plans 'reload kept' apply --dry-run "$F"
+	run -78 brood apply --dry-run "$F"
+	[[ $output == *"/conf.d/kept.conf:4: command: "*/nowhere* ]]
 	rm conf.d/*
 	plans 'remove edited, remove kept, remove new' apply "$F"
 	plans '' apply "$F"
@@ -225,6 +192,13 @@ has_variable() {
 		retry_until 30 ended "$(< pid)"
 	done
 	plans 'start a' apply "$F"
+	run brood doctor
+	[[ $output != *"supervisord (pid"* ]]
+	ln -sf supervisord.conf other.conf
+	run brood doctor
+	[[ $output == *"supervisord (pid $(< pid))"*"systemctl mask"* ]]
+	run -1 brood supervisorctl restart a
+	[[ $output == *"supervisord (pid $(< pid))"* ]]
 	kill "$(< pid)"
 }
 
@@ -233,4 +207,94 @@ has_variable() {
 	[[ $output == *'`brood apply supervisord.conf`'* ]]
 	run -64 brood reread
 	[[ $output == *'`brood apply --dry-run supervisord.conf`'* ]]
+}
+
+@test "another user's process called supervisord does not block root" {
+	need_facility users
+	open_to_all
+	program a
+	spawn setpriv --reuid nobody bash -c "exec -a supervisord bash -s -- -c $F <<< 'kill -STOP \$\$'"
+	retry_until 30 grep -q stopped "/proc/$SPAWNED/status"
+	run -0 brood apply "$F"
+	[[ $output == *"warning: another user's supervisord (pid $SPAWNED)"* ]]
+	sed -i '1a user=nobody' "$F"
+	run -1 brood apply "$F"
+	[[ $output == *"nothing was changed: supervisord"* ]]
+	kill -KILL "$SPAWNED"
+}
+
+@test "without sudo, root's programs are not started again" {
+	need_facility users
+	open_to_all
+	program a user=nobody
+	brood apply "$F"
+	program b
+	for owner in root nobody; do
+		chown "$owner" "$F"
+		for command in "apply $F" "apply $F --only b" 'supervisorctl '{status,update,'restart a'}; do
+			# shellcheck disable=SC2086 # several words
+			run -1 as_nobody env BROOD_STATE_DIR="$T/none" brood $command
+			[[ $output == *"root already runs a"*sudo* ]]
+		done
+	done
+}
+
+@test "sites in a directory called releases are one project only if they share a program" {
+	for site in 'shop shop' 'blog blog old' 'blog2 blog'; do
+		rm -f conf.d/*
+		for name in ${site#* }; do program "$name"; done
+		mkdir -p "$T/releases" && cp -r . "$T/releases/${site%% *}"
+	done
+	plans 'start shop' apply "$T/releases/shop/supervisord.conf"
+	plans 'start blog, start old' apply "$T/releases/blog/supervisord.conf"
+	plans 'remove old' apply "$T/releases/blog2/supervisord.conf"
+	brood delete "$T/releases/blog2/supervisord.conf"
+	workers_are shop=1 blog=0
+}
+
+@test "a dry run names the line of every program that cannot start" {
+	mkfifo fifo
+	program a directory=/nowhere && program b stdout_logfile=b.log stderr_logfile=fifo && program c
+	run -78 brood apply --dry-run "$F"
+	[[ $output == *"/conf.d/a.conf:4: directory: "*"/conf.d/b.conf:5: stderr_logfile: "* ]]
+	[[ $output != *c.conf* && $output != */dev/fd* && ! -e b.log ]]
+	plans 'start c' apply --dry-run "$F" --only c
+}
+
+@test "a wrong brood.KEY names its line, and changes nothing" {
+	program a
+	for line in brood.mod=single brood.mode=singel brood.mode= brood.=1 brood.master.log=none \
+		brood.autostart=yes brood.after=nothing $'brood.mode=single\n plain'; do
+		program b "$line"
+		for command in apply run import; do
+			run -78 brood "$command" "$F"
+			[[ $output == *"/conf.d/b.conf:4: ${line%%=*}: "* ]]
+		done
+	done
+	program b brood.after=a
+	run -78 brood apply "$F"
+	[[ $output == *"own master"*"/conf.d/b.conf:4: brood.after: "* ]]
+	workers_are a=0 b=0
+}
+
+@test "brood.KEY overrides the translation, and survives a conversion" {
+	echo V=1 > conf.d/a.env
+	program a 'brood.env_file=%(program_name)s.env' brood.stop_timeout=7s stopwaitsecs=3 \
+		'[DEFAULT]' brood.log_lines=raw brood.stop_timeout=9s
+	brood apply "$F"
+	has_variable a V=1
+	run -0 brood import "$F"
+	[[ $output == *$'\nstop_timeout = 7s\n'*$'\nlog_lines = raw\n'* && $output != *recognize* ]]
+}
+
+@test "hints name brood.KEY, and brood.ready keeps a bad release out" {
+	write_server brood.ready=http:/
+	run -0 brood apply "$F"
+	[[ $output == *brood.mode=single* && $output != *--single* ]]
+	echo bad > version && echo brood.ready_timeout=2s >> conf.d/web.conf
+	run -1 brood apply "$F"
+	[ "$(curl -s "127.0.0.1:$PORT")" = one ]
+	echo two > version
+	run -0 brood deploy web --single
+	[[ $output == *"add brood.mode=single"* ]]
 }

@@ -74,6 +74,7 @@ long_system_tests = \
 	tests/system/325-log-streams.bats \
 	tests/system/326-translations.bats \
 	tests/system/327-supervisord-update.bats \
+	tests/system/328-supervisorctl.bats \
 	tests/system/121-probe.bats \
 	tests/system/302-unsteered.bats \
 	tests/system/303-shared-sockets.bats \

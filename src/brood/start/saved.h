@@ -15,6 +15,7 @@
 
 struct cli;
 struct conf;
+struct supctl_program;
 struct update_step;
 
 struct saved {
@@ -35,6 +36,8 @@ struct saved {
 	const struct saved *port_owner; /* see offerwait_find_owners(); or NULL */
 	char *next_text; /* for a fanout job that deploys it; saved_done() does not free it */
 	const struct update_step *step; /* for a fanout job of direct/update.c */
+	const struct supctl_program *program; /* for one of supervisorctl/control.c */
+	bool has_succeeded; /* set by fanout_run() */
 };
 
 struct saved_list {

@@ -1,0 +1,338 @@
+/*
+ * control: start, stop, restart and signal. Operands take turns, and the programs that one operand names are
+ * handled side by side.
+ *
+ * Ansible acts on a group one process at a time, so that has to work. A stopped process is a drained slot,
+ * until the last one stops the app.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood/commands.h"
+#include "brood/commands/apply.h"
+#include "brood/commands/explain.h"
+#include "brood/direct/preflight.h"
+#include "brood/fanout.h"
+#include "brood/resolve.h"
+#include "brood/start/savedverb.h"
+#include "brood/supervisorctl/call.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+
+typedef bool (*process_test_fn)(const struct supctl_process *p);
+
+struct control {
+	/* Runs in a child process, for an app with selected processes. Returns brood's exit code. */
+	fanout_job_fn job;
+	process_test_fn needs_job; /* NULL: every selected process does */
+	/* Gets each process that the operand names, with its earlier state. */
+	void (*report)(
+	    struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed);
+	bool starts;
+};
+
+static bool
+is_selected(const struct supctl_process *p)
+{
+	return p->is_selected;
+}
+
+static bool
+is_down(const struct supctl_process *p)
+{
+	return !supctl_is_running(p);
+}
+
+static bool
+stays_up(const struct supctl_process *p)
+{
+	return !p->is_selected && supctl_is_running(p);
+}
+
+static bool
+stays_down(const struct supctl_process *p)
+{
+	return !p->is_selected && !supctl_is_running(p);
+}
+
+/* Even if nothing runs, brood may hold a port or plan a retry, and a killed master may have left workers. */
+static bool
+needs_stop(const struct supctl_process *p)
+{
+	const json_t *app = p->program->status;
+
+	return !app || json_array_size(json_object_get(app, "listeners")) > 0 ||
+	       *text_of(app, "next_run") ||
+	       (p->state != PROCESS_STOPPED && p->state != PROCESS_EXITED);
+}
+
+static size_t
+count_processes(const struct supctl_program *program, process_test_fn test)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < program->len; i++)
+		count += test(&program->processes[i]);
+	return count;
+}
+
+/* --- the jobs ------------------------------------------------------------------------------- */
+
+/* Turns a job's target into that of its app, which may be down. Returns NULL after explaining an error. */
+static const struct supctl_program *
+resolve_job(const struct cli *cli, struct target *t)
+{
+	const struct supctl_program *program = t->saved.program;
+	/* The target borrows from this until the job's process exits. */
+	json_t *named =
+	    json_pack("{s:s, s:s}", "name", program->app, "instance", program->instance);
+	struct failure f = {0};
+
+	if (named && target_resolve(cli, named, t, &f) == 0)
+		return program;
+	(void)cli_fail_done(cli, &f);
+	return NULL;
+}
+
+static int
+run_on_slots(const struct cli *cli, struct target *t, const struct supctl_program *program,
+    process_test_fn test, fanout_job_fn command)
+{
+	int code = CLI_OK;
+
+	for (t->slot = 0; (size_t)t->slot < program->len; t->slot++)
+		if (test(&program->processes[t->slot]) && command(cli, t) != CLI_OK)
+			code = CLI_FAILED;
+	return code;
+}
+
+/* A single slot cannot start in a stopped app, and would restart in the old release. Returns the reason, or
+ * NULL if neither is the case. */
+static const char *
+find_reason_for_all(const struct cli *cli, struct target *t, const struct supctl_program *program)
+{
+	static const char *const stopped[] = {"", "resting", "stopping", NULL};
+	const char *reason;
+	json_t *moved;
+
+	if (target_is_down(t) || word_is(text_of(program->status, "state"), stopped))
+		return "it was stopped";
+	moved = explain_find_moved_link(
+	    t->instance.client, program->app, cli_deadline_us(cli, EXPLAIN_QUERY_MS));
+	reason = moved ? "its release link has moved" : NULL;
+	json_decref(moved);
+	return reason;
+}
+
+static int
+start_whole_app(const struct cli *cli, struct target *t, const struct supctl_program *program)
+{
+	if (target_is_down(t))
+		return savedverb_start(cli, t);
+	if (program->status && count_processes(program, supctl_is_running) == 0)
+		return cmd_start_app(cli, t);
+	return deploy_to_master(cli, t, program->app, NULL);
+}
+
+/* Starts the selected processes, and replaces those of them that are running. */
+static int
+start_job(const struct cli *cli, struct target *t)
+{
+	const struct supctl_program *program = resolve_job(cli, t);
+	struct failure f = {0};
+	const char *reason;
+	int code;
+
+	if (!program)
+		return CLI_FAILED;
+	if (count_processes(program, is_selected) == program->len)
+		return start_whole_app(cli, t, program);
+	if (!(reason = find_reason_for_all(cli, t, program)))
+		return run_on_slots(cli, t, program, is_selected, cmd_restart);
+	cli_hint(cli, "(starting all processes of %s, because %s%s)", program->app, reason,
+	    count_processes(program, stays_down) > 0 ? "; the unwanted ones then stop again" : "");
+	code = start_whole_app(cli, t, program);
+	if (!t->instance.client && target_connect(cli, t, &f) < 0)
+		return cli_fail_done(cli, &f);
+	return run_on_slots(cli, t, program, stays_down, cmd_drain) == CLI_OK ? code : CLI_FAILED;
+}
+
+static int
+stop_job(const struct cli *cli, struct target *t)
+{
+	const struct supctl_program *program = resolve_job(cli, t);
+
+	/* brood's own "NAME: stopped" would only repeat the report. */
+	if (!program || !freopen("/dev/null", "w", stdout))
+		return CLI_FAILED;
+	if (target_is_down(t) || count_processes(program, stays_up) == 0)
+		return cmd_stop(cli, t);
+	return run_on_slots(cli, t, program, is_selected, cmd_drain);
+}
+
+static int
+signal_job(const struct cli *cli, struct target *t)
+{
+	const struct supctl_program *program = resolve_job(cli, t);
+
+	if (!program || target_is_down(t))
+		return CLI_FAILED;
+	if (count_processes(program, stays_up) == 0)
+		return cmd_signal(cli, t);
+	return run_on_slots(cli, t, program, is_selected, cmd_kill);
+}
+
+/* --- the reports ---------------------------------------------------------------------------- */
+
+static void
+report_start(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
+{
+	if (has_failed)
+		supctl_report(c, SUPCTL_NOT_RUNNING, "%s: ERROR (spawn error)", p->label);
+	else if (p->is_selected)
+		supctl_report(c, SUPCTL_OK, "%s: started", p->label);
+	else if (!supctl_is_pattern(word))
+		supctl_report(c, SUPCTL_OK, "%s: ERROR (already started)", p->label);
+}
+
+static void
+report_stop(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
+{
+	if (has_failed)
+		supctl_report(c, SUPCTL_FAILED, "%s: ERROR (cannot stop)", p->label);
+	else if (supctl_is_running(p))
+		supctl_report(c, SUPCTL_OK, "%s: stopped", p->label);
+	else if (!supctl_is_pattern(word))
+		supctl_report(c, SUPCTL_OK, "%s: ERROR (not running)", p->label);
+}
+
+/* After a failed reload, the old process may still be running. */
+static void
+report_restart(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
+{
+	if (!has_failed || is_down(p))
+		report_stop(c, p, word, false);
+	report_start(c, p, word, has_failed);
+}
+
+static void
+report_signal(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
+{
+	if (has_failed || p->state == PROCESS_UNKNOWN)
+		supctl_report(c, SUPCTL_FAILED, "%s: ERROR (%s)", p->label,
+		    signal_from_string(c->cli.args[1]) <= 0 ? "bad signal name" : "cannot signal");
+	else if (p->is_selected)
+		supctl_report(c, SUPCTL_OK, "%s: signalled", p->label);
+	else if (!supctl_is_pattern(word))
+		supctl_report(c, SUPCTL_NOT_RUNNING, "%s: ERROR (not running)", p->label);
+}
+
+/* --- the commands --------------------------------------------------------------------------- */
+
+static const struct control starting = {start_job, is_down, report_start, true};
+static const struct control stopping = {stop_job, needs_stop, report_stop, false};
+static const struct control restarting = {start_job, NULL, report_restart, true};
+static const struct control signaling = {signal_job, supctl_is_running, report_signal, false};
+
+static void
+report_jobs(struct supctl *c, const struct control *how, const char *word, const struct saved *job)
+{
+	for (const struct supctl_program *program = c->programs; program < c->programs + c->len;
+	     program++) {
+		for (const struct supctl_process *p = program->processes;
+		     p < program->processes + program->len; p++)
+			if (supctl_matches(p, word))
+				how->report(c, p, word, p->is_selected && !job->has_succeeded);
+		job += job->program == program;
+	}
+}
+
+/* word: the operand that made the selection, or NULL for no report. Returns true on success. */
+static bool
+control_selected(struct supctl *c, const struct control *how, const char *word)
+{
+	struct saved_list jobs = {.items = calloc(c->len + 1, sizeof(*jobs.items))};
+	struct cli cli = c->cli;
+	bool in_turn = false, is_done;
+
+	if (!jobs.items)
+		return supctl_succeeds(c, cli_fail(&cli, CLI_SYSTEM, "out of memory"));
+	for (struct supctl_program *program = c->programs; program < c->programs + c->len;
+	     program++) {
+		for (size_t i = 0; how->needs_job && i < program->len; i++)
+			program->processes[i].is_selected &= how->needs_job(&program->processes[i]);
+		if (count_processes(program, is_selected) > 0)
+			jobs.items[jobs.len++] =
+			    (struct saved){.name = (char *)program->instance, .program = program};
+		/* Under `brood run`, they share a master, which takes one deploy at a time. */
+		in_turn |= strcmp(program->instance, program->app) != 0;
+	}
+	cli.verb = verb_find("restart"); /* its target needs no master */
+	is_done = supctl_succeeds(c, fanout_run(&cli, &jobs, how->job, in_turn));
+	if (word)
+		report_jobs(c, how, word, jobs.items);
+	free(jobs.items);
+	return is_done;
+}
+
+static void
+control_operands(struct supctl *c, const struct control *how, const char *const *words)
+{
+	static const char *const all[] = {"all", NULL};
+
+	if (how->starts && !supctl_succeeds(c, preflight_check_rival(&c->cli, c->file)))
+		return;
+	if (word_is("all", words))
+		words = all;
+	for (size_t i = 0; words[i] && !interrupt_pending() && (i == 0 || supctl_refresh(c)); i++)
+		if (supctl_select(c, words[i],
+		        how->starts && supctl_is_pattern(words[i]) ? SUPCTL_USAGE : SUPCTL_FAILED))
+			(void)control_selected(c, how, words[i]);
+}
+
+void
+supctl_start(struct supctl *c)
+{
+	if (*c->operands)
+		control_operands(c, &starting, c->operands);
+	else
+		supctl_report(c, SUPCTL_USAGE, "Error: start requires a process name");
+}
+
+void
+supctl_stop(struct supctl *c)
+{
+	if (*c->operands)
+		control_operands(c, &stopping, c->operands);
+	else
+		supctl_report(c, SUPCTL_FAILED, "Error: stop requires a process name");
+}
+
+bool
+supctl_stop_selected(struct supctl *c)
+{
+	return control_selected(c, &(const struct control){.job = stop_job}, NULL);
+}
+
+void
+supctl_restart(struct supctl *c)
+{
+	if (*c->operands)
+		control_operands(c, &restarting, c->operands);
+	else
+		supctl_report(c, SUPCTL_FAILED, "Error: restart requires a process name");
+}
+
+void
+supctl_signal(struct supctl *c)
+{
+	if (!c->operands[0] || !c->operands[1]) {
+		supctl_report(
+		    c, SUPCTL_FAILED, "Error: signal requires a signal name and a process name");
+		return;
+	}
+	/* `brood signal` and `brood kill` also have the signal in second place. */
+	c->cli.args = (char **)(uintptr_t)(c->operands - 1);
+	c->cli.args_len = 2;
+	control_operands(c, &signaling, c->operands + 1);
+}

@@ -1,0 +1,205 @@
+/*
+ * ctlverb: supervisorctl's options, the table of its commands, and its output.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/commands.h"
+#include "brood/start/session.h"
+#include "brood/supervisorctl/call.h"
+#include "lib/util/mem.h"
+
+#define BLANKS " \t\r\n"
+
+static const struct supctl_command {
+	const char *name;
+	void (*run)(struct supctl *c);
+	enum supctl_exit code_if_idle; /* see supctl_accept_file() */
+	const char *instead; /* brood's command, if run is NULL */
+} commands[] = {
+    {"status", .run = supctl_status, .code_if_idle = SUPCTL_STATUS_UNKNOWN},
+    {"start", .run = supctl_start, .code_if_idle = SUPCTL_NOT_RUNNING},
+    {"stop", .run = supctl_stop, .code_if_idle = SUPCTL_NOT_RUNNING},
+    {"restart", .run = supctl_restart, .code_if_idle = SUPCTL_NOT_RUNNING},
+    {"signal", .run = supctl_signal, .code_if_idle = SUPCTL_NOT_RUNNING},
+    {"tail", .run = supctl_tail, .code_if_idle = SUPCTL_NOT_RUNNING},
+    {"reread", .run = supctl_reread},
+    {"update", .run = supctl_update},
+    {"add", .run = supctl_add},
+    {"remove", .run = supctl_remove},
+    {"reload", .run = supctl_reload},
+    {"avail", .instead = "apply --dry-run FILE"},
+    {"clear", .instead = "flush NAME"},
+    {"fg", .instead = "attach NAME"},
+    {"maintail", .instead = "events"},
+    {"pid", .instead = "pid NAME"},
+    {"shutdown", .instead = "stop --close FILE"},
+    {"version", .instead = "version"},
+};
+
+struct supctl_args {
+	const char *file; /* of -c, or NULL */
+	bool wants_help, wants_shell;
+	struct words words; /* the command and its operands */
+};
+
+void
+supctl_report(struct supctl *c, enum supctl_exit code, const char *fmt, ...)
+{
+	struct str line = {0};
+	va_list ap;
+
+	va_start(ap, fmt);
+	str_vaddf(&line, fmt, ap);
+	va_end(ap);
+	(void)fflush(stdout);
+	term_put(c->out, str_text(&line));
+	(void)fputc('\n', c->out);
+	(void)fflush(c->out);
+	str_free(&line);
+	if (code != SUPCTL_OK)
+		c->code = code;
+}
+
+bool
+supctl_succeeds(struct supctl *c, int cli_code)
+{
+	if (cli_code != CLI_OK)
+		c->code = SUPCTL_FAILED;
+	return cli_code == CLI_OK;
+}
+
+/* argv begins with the program's name. Returns the exit code, and leaves optind at the command. */
+static int
+parse_options(const struct cli *cli, const struct words *argv, struct supctl_args *args)
+{
+	static const struct option options[] = {{"configuration", required_argument, NULL, 'c'},
+	    {"help", no_argument, NULL, 'h'}, {"interactive", no_argument, NULL, 'i'},
+	    {"serverurl", required_argument, NULL, 's'}, {"username", required_argument, NULL, 'u'},
+	    {"password", required_argument, NULL, 'p'}, {"history-file", no_argument, NULL, 'r'},
+	    {0}};
+	int letter;
+
+	opterr = 0;
+	while ((letter = getopt_long(
+	            (int)argv->len, argv->items, "+:c:his:u:p:r", options, NULL)) != -1) {
+		switch (letter) {
+		case 'c':
+			args->file = optarg;
+			break;
+		case 'h':
+			args->wants_help = true;
+			break;
+		case 'i':
+		case 'r':
+			args->wants_shell = true;
+			break;
+		case 'u':
+		case 'p':
+			cli_hint(cli, "(-%c has no effect: brood identifies you by your user ID)",
+			    letter);
+			break;
+		case 's':
+			return cli_fail(cli, SUPCTL_USAGE,
+			    "there is no server for -s; run `brood supervisorctl -c FILE` on the programs' machine");
+		case ':':
+			return cli_fail(
+			    cli, SUPCTL_USAGE, "%s requires a value", argv->items[optind - 1]);
+		default:
+			return cli_fail(cli, SUPCTL_USAGE,
+			    "unknown option %s; see `brood help supervisorctl`",
+			    optopt ? (const char[]){'-', (char)optopt, '\0'}
+			           : argv->items[optind - 1]);
+		}
+	}
+	return SUPCTL_OK;
+}
+
+/* supervisorctl splits its arguments again. Ansible relies on that, and passes "signal HUP" as one. */
+static void
+split_arguments(char *const *argv, struct words *out)
+{
+	for (; *argv; argv++)
+		for (const char *at = *argv; *(at += strspn(at, BLANKS)); at += strcspn(at, BLANKS))
+			words_add_n(out, at, strcspn(at, BLANKS));
+}
+
+static void
+dispatch_supervisorctl(struct supctl *c, const struct supctl_args *args)
+{
+	const struct supctl_command *command = NULL;
+	const char *name = args->words.items[0];
+
+	for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++)
+		if (strcmp(commands[i].name, name) == 0)
+			command = &commands[i];
+	c->operands = (const char *const *)args->words.items + 1;
+	if (!command) {
+		supctl_report(c, SUPCTL_FAILED, "*** Unknown syntax: %s", name);
+		cli_hint(&c->cli, "see `brood help supervisorctl`");
+	} else if (!command->run) {
+		c->code = SUPCTL_FAILED;
+		cli_fail(&c->cli, CLI_FAILED, "`supervisorctl %s` is not supported; use `brood %s`",
+		    name, command->instead);
+	} else if (supctl_locate_file(c, args->file) && supctl_refresh(c) &&
+	           supctl_accept_file(c, command->code_if_idle)) {
+		command->run(c);
+	}
+}
+
+static int
+run_supervisorctl(const struct cli *cli, const struct supctl_args *args)
+{
+	struct supctl c = {.cli = *cli};
+
+	c.cli.args_len = 0;
+	c.cli.is_supervisorctl = c.cli.close_ports = true;
+	if (args->wants_help || (args->words.len > 0 && strcmp(args->words.items[0], "help") == 0))
+		return cmd_help(&c.cli, NULL);
+	if (args->wants_shell || args->words.len == 0)
+		return cli_fail(cli, SUPCTL_USAGE,
+		    "there is no interactive shell; name a command, as in `supervisorctl status`, or run `brood top`");
+	c.out = fdopen(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1), "w");
+	if (!c.out || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+		return cli_fail(
+		    cli, SUPCTL_FAILED, "cannot redirect the output: %s", strerror(errno));
+	c.cli.term.live = c.cli.term.color = false;
+	session_resolve_path();
+	dispatch_supervisorctl(&c, args);
+	if (ferror(c.out) && errno != EPIPE)
+		(void)supctl_succeeds(&c, cli_fail(cli, CLI_SYSTEM, "cannot write the output"));
+	(void)fclose(c.out);
+	supctl_free_programs(&c);
+	mem_free(c.file);
+	return (int)c.code;
+}
+
+int
+cmd_supervisorctl(const struct cli *cli, struct target *t)
+{
+	struct supctl_args args = {0};
+	struct words argv = {0};
+	int code;
+
+	(void)t;
+	if (cli->json || cli->instance_name)
+		return cli_fail(cli, CLI_USAGE,
+		    "--json and --instance do not apply to supervisorctl; try `brood ls --json`");
+	words_add(&argv, cli->verb->name);
+	for (size_t i = 0; i < cli->args_len; i++)
+		words_add(&argv, cli->args[i]);
+	code = argv.failed ? SUPCTL_FAILED : parse_options(cli, &argv, &args);
+	if (code == SUPCTL_OK)
+		split_arguments(argv.items + optind, &args.words);
+	if (argv.failed || args.words.failed)
+		code = cli_fail(cli, SUPCTL_FAILED, "out of memory");
+	if (code == SUPCTL_OK)
+		code = run_supervisorctl(cli, &args);
+	words_free(&args.words);
+	words_free(&argv);
+	return code;
+}

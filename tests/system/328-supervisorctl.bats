@@ -1,0 +1,195 @@
+# `brood supervisorctl`. The expected output and exit codes are those of supervisorctl 4.2.5.
+
+load ../lib/common
+load ../lib/supervisord
+
+# gives CODE 'COMMAND LINE' [LINE...]: checks the exit code and all of standard output
+gives() {
+	local code=0
+
+	brood supervisorctl "$2" > "$T/stdout" 2> "$T/stderr" || code=$?
+	cat "$T/stdout" "$T/stderr"
+	[ "$code" = "$1" ] && [ "$(< "$T/stdout")" = "$(printf '%s\n' "${@:3}")" ]
+}
+
+# states_are 'NAME STATE'...
+states_are() {
+	diff <(printf '%s\n' "$@") <(brood supervisorctl status | awk '{ print $1, $2 }')
+}
+
+queue() {
+	program q numprocs=2 'process_name=%(program_name)s-%(process_num)d' "$@"
+}
+
+@test "status has supervisord's names, states, columns and exit codes" {
+	queue numprocs_start=9 && program a && program once command=true autorestart=false
+	program manual autostart=false '[group:site]' programs=manual
+	gives 4 status
+	brood apply "$F"
+	retry_until 30 states_are 'a RUNNING' 'once EXITED' 'q:q-10 RUNNING' 'q:q-9 RUNNING' 'site:manual STOPPED'
+	gives 3 'status site:' 'site:manual                      STOPPED   Not started'
+	gives 4 'status q manual x:*' {q,manual}': ERROR (no such process)' 'x: ERROR (no such group)'
+	ln -s "$(type -P brood)" "$T/bin/supervisorctl"
+	echo broken > conf.d/a.conf
+	cd / # the file is in ../etc, seen from the link
+	run -0 supervisorctl status a
+	[[ $output == "a                                RUNNING   pid $(brood pid a), uptime 0:"??:?? ]]
+}
+
+@test "start, stop, restart and signal report each process" {
+	queue && program a && program bad command=false startsecs=20 autostart=false brood.restart_limit=1/1h
+	brood apply "$F"
+	old=$(brood pid a)
+	gives 0 'start a q:*' 'a: ERROR (already started)'
+	gives 0 'restart a' 'a: stopped' 'a: started'
+	retry_until 30 ended "$old"
+	old=$(brood pid a)
+	gives 1 'signal NONE a' 'a: ERROR (bad signal name)'
+	gives 0 'signal usr1 a' 'a: signalled'
+	retry_until 30 ended "$old"
+	gives 7 'start bad' 'bad: ERROR (spawn error)'
+	gives 0 'stop all' {a,q:q-0,q:q-1}': stopped'
+	workers_are a=0 q=0
+	gives 1 'stop x a' 'x: ERROR (no such process)' 'a: ERROR (not running)'
+	gives 7 'signal HUP a' 'a: ERROR (not running)'
+	gives 2 'start x:*' 'x: ERROR (no such group)'
+	brood shutdown -i a
+	gives 0 'restart a' 'a: ERROR (not running)' 'a: started'
+	brood scale a 2
+	gives 0 'stop a' 'a: stopped'
+	workers_are a=0
+}
+
+@test "one process of several can be stopped, started and restarted" {
+	queue
+	brood apply "$F"
+	other=$(brood pid q.1)
+	gives 0 'restart q:q-0' 'q:q-0: '{stopped,started}
+	gives 0 'stop q:q-0' 'q:q-0: stopped'
+	states_are 'q:q-0 STOPPED' 'q:q-1 RUNNING'
+	gives 0 'start q:' 'q:q-0: started'
+	[ "$(brood pid q.1)" = "$other" ]
+	gives 0 'stop q:q-0 q:q-1' q:q-{0,1}': stopped'
+	gives 0 'start q:q-1' 'q:q-1: started'
+	states_are 'q:q-0 STOPPED' 'q:q-1 RUNNING'
+}
+
+@test "why names a moved release link, and a restart of one process follows it" {
+	mkdir -p "$T"/releases/{1,2} && ln -s releases/1 "$T/current"
+	queue "directory=$T/current"
+	brood apply "$F"
+	ln -sfn releases/2 "$T/current"
+	run -0 brood why q
+	[[ $output == *"has moved to $T/releases/2"* ]]
+	gives 0 'restart q:q-0' 'q:q-0: '{stopped,started}
+	[ "/proc/$(brood pid q.0)/cwd" -ef "$T/releases/2" ]
+	run -0 brood why q
+	[[ $output != *"has moved"* ]]
+}
+
+@test "a server survives a failed restart, and stop closes its port" {
+	write_server
+	brood apply "$F"
+	rm version
+	gives 7 'restart web' 'web: ERROR (spawn error)'
+	[ "$(curl -s "127.0.0.1:$PORT")" = one ]
+	echo two > version
+	gives 0 'restart web' 'web: '{stopped,started}
+	[ "$(curl -s "127.0.0.1:$PORT")" = two ]
+	gives 0 'stop web' 'web: stopped'
+	run -7 curl -s -m 20 "127.0.0.1:$PORT"
+	gives 0 'start web' 'web: started'
+	[ "$(curl -s "127.0.0.1:$PORT")" = two ]
+}
+
+@test "reread, update, add, remove and reload work on groups" {
+	program a && program b && program manual autostart=false
+	brood apply "$F"
+	gives 0 reread 'No config updates to processes'
+	program a environment=V=2 && program b '[group:g]' programs=b && program c
+	gives 0 reread 'a: changed' 'b: disappeared' {c,g}': available'
+	gives 1 'update a x' 'ERROR: no such group: x' 'a: stopped' 'a: updated process group'
+	has_variable a V=2
+	program c command=/nowhere
+	gives 1 update 'b: stopped' 'b: removed process group' 'c: ERROR (not added)' 'g: added process group'
+	program c nonsense
+	gives 1 update "ERROR: CANT_REREAD: $F or a file that it includes has an error"
+	rm conf.d/c.conf
+	gives 1 'remove g x' 'ERROR: process/group still running: g' 'ERROR: no such process/group: x'
+	gives 0 'stop g: a' {g:b,a}': stopped'
+	gives 0 'remove g' 'g: removed process group'
+	gives 0 'add a g' 'ERROR: process group already active' 'g: added process group'
+	gives 0 'start manual' 'manual: started'
+	old=$(brood pid b)
+	gives 0 reload 'Restarted supervisord'
+	states_are 'a RUNNING' 'g:b RUNNING' 'manual STOPPED'
+	retry_until 30 ended "$old"
+}
+
+@test "an update from the wrong file changes nothing" {
+	program a
+	brood apply "$F"
+	mkdir "$T/elsewhere" && cd "$T/elsewhere"
+	ln -s "$F" supervisord.conf
+	gives 0 update
+	rm supervisord.conf && printf '[program:b]\ncommand=sleep 1000\n' > supervisord.conf
+	gives 1 update
+	grep -F "brood is running $F" "$T/stderr"
+	: > "$F"
+	run -1 brood supervisorctl -c "$F" update
+	workers_are a=1 b=0
+}
+
+@test "root adds first programs only from its own file, and without its variables" {
+	need_facility users
+	program a
+	chown nobody .
+	gives 1 update
+	grep -F "brood apply $F" "$T/stderr"
+	chown root .
+	SECRET=1 gives 0 update 'a: added process group'
+	has_variable a SUPERVISOR_ENABLED=1
+	run -1 has_variable a SECRET=1
+}
+
+@test "tail prints the last bytes of a stream, and can follow it" {
+	queue 'command=sh -c "echo out%(process_num)d; echo err >&2; exec sleep 1000"' stdout_logfile=out stderr_logfile=err
+	program quiet stdout_logfile=NONE
+	brood apply "$F"
+	retry_until 30 gives 0 'tail q:q-1' out1
+	retry_until 30 gives 0 'tail q:q-1 stderr' err
+	gives 0 'tail -3 q:q-1' t1
+	gives 1 'tail quiet' 'quiet: ERROR (no log file)'
+	gives 1 'tail q:*' 'q:*: ERROR (no such process name)'
+	gives 1 'tail -x q:q-1' 'Error: bad argument -x'
+	spawn bash -c 'echo $$ > pid; exec brood supervisorctl tail -f q:q-0 > followed'
+	retry_until 30 grep -qx out0 followed
+	kill "$(< pid)"
+}
+
+@test "programs under brood run can be controlled, but not updated" {
+	queue && program a
+	spawn brood run "$F"
+	retry_until 30 states_are {a,q:q-0,q:q-1}' RUNNING'
+	gives 0 'restart all' {a,q:q-0,q:q-1}': '{stopped,started}
+	gives 0 'stop a' 'a: stopped'
+	gives 1 'remove a'
+	run -1 brood supervisorctl update
+	[[ $output == *'`brood run`'* ]]
+	workers_are a=0 q=2
+}
+
+@test "anything else is refused, with what to use instead" {
+	for command in avail 'clear a' 'fg a' maintail pid shutdown version; do
+		gives 1 "$command"
+		grep -F 'use `brood ' "$T/stderr"
+	done
+	for option in '' -i --serverurl=unix:///nowhere -x; do
+		gives 2 "$option"
+		grep -F '`brood ' "$T/stderr"
+	done
+	gives 1 nonsense '*** Unknown syntax: nonsense'
+	gives 2 start 'Error: start requires a process name'
+	run -2 brood supervisorctl -c nowhere status
+	[[ $output == *"nowhere: No such file"* ]]
+}
