@@ -32,7 +32,8 @@ open_listener(uint16_t port)
 static void
 add_to_set(int set, int fd, uint32_t events)
 {
-	if (fd < 0 || epoll_ctl(set, EPOLL_CTL_ADD, fd, &(struct epoll_event){events, {.fd = fd}}) < 0)
+	if (fd < 0 ||
+	    epoll_ctl(set, EPOLL_CTL_ADD, fd, &(struct epoll_event){events, {.fd = fd}}) < 0)
 		err(1, "cannot accept connections");
 }
 

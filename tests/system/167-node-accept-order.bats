@@ -65,7 +65,7 @@ all_are_answered() {
 	[ "$(grep -cx ok answers)" = "${#CLIENTS[@]}" ]
 }
 
-# Lets the worker go on to a request that blocks it again, in the turn after its listener was moved.
+# Lets the worker proceed to a request that blocks it again, in the turn after its listener was moved.
 enter_slow_request() {
 	rm first.hold
 	retry_until 20 has_recorded slow
@@ -105,7 +105,7 @@ survives_reload_in_mid_turn() {
 	leaves_next_client_queued "http://127.0.0.1:$PORT"
 }
 
-@test "it also stays there with HTTP/2 behind a wrapper" {
+@test "that client also stays queued with HTTP/2 behind a wrapper" {
 	start_blocked "sh -c 'node accept-order.cjs; exit'"
 	leaves_next_client_queued --http2-prior-knowledge "http://127.0.0.1:$H2_PORT"
 }
@@ -131,7 +131,7 @@ survives_reload_in_mid_turn() {
 	survives_reload_in_mid_turn
 }
 
-@test "a stop in mid-turn answers the request, and the client behind it" {
+@test "a stop in mid-turn answers the request, and the next client" {
 	start_blocked "node accept-order.cjs"
 	old=$(worker 0)
 	ask "http://127.0.0.1:$PORT/slow"

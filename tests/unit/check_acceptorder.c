@@ -98,7 +98,6 @@ START_TEST(a_stop_during_the_move_is_not_lost)
 }
 END_TEST
 
-/* The master repeats its signal, so the other listener may be gone already. */
 START_TEST(a_stop_of_another_listener_leaves_this_one)
 {
 	stopping_call = _i;

@@ -287,7 +287,7 @@ START_TEST(bodies_of_all_sizes_arrive_whole)
 
 	for (size_t i = 0; i < BODY_MAX; i++)
 		text[i] = (char)('a' + i % 23);
-	/* These are around the size of the task's buffer. */
+	/* These lengths are around the size of the task's buffer. */
 	for (size_t len = 1900; len < 2060; len++) {
 		post(fd, text + BODY_MAX - len);
 		expect_answer(fd, text + BODY_MAX - len);

@@ -387,7 +387,7 @@ forget_accepted(struct seat *s)
 		s->left = s->len;
 }
 
-/* Several arrivals between two looks count as one, so they can hide the progress of an overloaded worker. */
+/* Several arrivals between two samples count as one, so they can hide the progress of an overloaded worker. */
 static void
 track_growth(struct seat *s)
 {
