@@ -27,6 +27,7 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \
 	src/lib/conf/reader.c \
+	src/lib/conf/readynames.c \
 	src/lib/conf/schema.c \
 	src/lib/conf/socketplan.c \
 	src/lib/conf/socketplan.h \
