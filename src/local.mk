@@ -29,7 +29,7 @@ include src/brood-stack/local.mk
 # Each library with everything below it, for the LDADD of a program or a test.
 BASE_LIBS = src/lib/log/liblog.la src/lib/format/libformat.la src/lib/util/libutil.la
 sys_libs = src/lib/reuseport/libreuseport.a src/lib/rundir/librundir.a src/lib/spawn/libspawn.a \
-	src/lib/linux/liblinux.a
+	src/lib/linux/liblinux.a -lpthread
 SYS_LIBS = $(sys_libs) $(BASE_LIBS)
 PROTO_LIBS = src/lib/proto/libproto.la $(BASE_LIBS) $(JANSSON_LIBS)
 CMDLINE_LIBS = src/lib/cmdline/libcmdline.a $(sys_libs) $(PROTO_LIBS)

@@ -137,6 +137,11 @@ tests_fuzz_fuzz_snapshot_json_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/li
 tests_fuzz_fuzz_snapshot_json_LDADD = $(MASTER_LIBS)
 tests_fuzz_fuzz_snapshot_json_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_safepath
+tests_fuzz_fuzz_safepath_SOURCES = tests/fuzz/fuzz_safepath.c $(fuzz_driver)
+tests_fuzz_fuzz_safepath_LDADD = $(SYS_LIBS)
+tests_fuzz_fuzz_safepath_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_elf
 tests_fuzz_fuzz_elf_SOURCES = tests/fuzz/fuzz_elf.c $(fuzz_driver)
 tests_fuzz_fuzz_elf_LDADD = $(SYS_LIBS)

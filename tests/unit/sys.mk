@@ -16,6 +16,7 @@ sys_checks = \
 	tests/unit/check_logwriter \
 	tests/unit/check_notify \
 	tests/unit/check_proc \
+	tests/unit/check_safepath \
 	tests/unit/check_queue \
 	tests/unit/check_rundir \
 	tests/unit/check_spawn \
@@ -38,6 +39,7 @@ tests_unit_check_logservice_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_logwriter_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_notify_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_notify_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_safepath_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_proc_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_queue_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_rundir_LDADD = $(SYS_LIBS) $(CHECK_LIBS)

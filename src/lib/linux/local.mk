@@ -34,6 +34,8 @@ src_lib_linux_liblinux_a_SOURCES = \
 	src/lib/linux/proc.h \
 	src/lib/linux/progsock.c \
 	src/lib/linux/progsock.h \
+	src/lib/linux/safepath.c \
+	src/lib/linux/safepath.h \
 	src/lib/linux/script.c \
 	src/lib/linux/script.h \
 	src/lib/linux/title.c \
