@@ -26,10 +26,13 @@
  *   --succeed N               recover from a crash, using the keeper on descriptor N
  *   --log-writer PATH         append standard input to PATH
  *   --log-rotation TEXT       the log writer's rotation settings
+ *   --log-user UID            the user of the log writer's app
  *   --log-service NAME        send standard input to syslog or the journal
  *   --deputy                  run as the fork server
  *   --keeper                  run as the keeper
  *   --watcher DIR PATTERN...  run as the file watcher
+ *   --watcher-user USER       the user of the watcher's app
+ *   --watcher-group GROUP     the group of the watcher's app
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -43,6 +46,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/conf/links.h"
 #include "lib/util/cwd.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -97,8 +101,10 @@ struct arguments {
 	enum task task;
 	const char *config, *instance, *log_writer, *saved_name, *only, *apps, *context;
 	struct rotation log_rotation; /* with log_writer */
+	uint64_t log_user;
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
+	const char *watcher_user, *watcher_group;
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
 	bool stops_orphans, deploy, run, dev, watch, terminal;
@@ -123,10 +129,13 @@ enum long_option {
 	OPTION_READY_FD,
 	OPTION_LOG_WRITER,
 	OPTION_LOG_ROTATION,
+	OPTION_LOG_USER,
 	OPTION_LOG_SERVICE,
 	OPTION_KEEPER,
 	OPTION_FORKSERVER,
 	OPTION_WATCHER,
+	OPTION_WATCHER_USER,
+	OPTION_WATCHER_GROUP,
 	OPTION_CHECK_RECORD,
 	OPTION_TAKE_OVER,
 	OPTION_SUCCEED,
@@ -159,10 +168,13 @@ static const struct option options[] = {
     {"ready-fd", required_argument, NULL, OPTION_READY_FD},
     {"log-writer", required_argument, NULL, OPTION_LOG_WRITER},
     {"log-rotation", required_argument, NULL, OPTION_LOG_ROTATION},
+    {"log-user", required_argument, NULL, OPTION_LOG_USER},
     {"log-service", required_argument, NULL, OPTION_LOG_SERVICE},
     {"keeper", no_argument, NULL, OPTION_KEEPER},
     {"deputy", no_argument, NULL, OPTION_FORKSERVER},
     {"watcher", required_argument, NULL, OPTION_WATCHER},
+    {"watcher-user", required_argument, NULL, OPTION_WATCHER_USER},
+    {"watcher-group", required_argument, NULL, OPTION_WATCHER_GROUP},
     {"check-record", no_argument, NULL, OPTION_CHECK_RECORD},
     {"take-over", required_argument, NULL, OPTION_TAKE_OVER},
     {"succeed", required_argument, NULL, OPTION_SUCCEED},
@@ -277,6 +289,10 @@ take_option(struct arguments *a, int option)
 		if (rotation_from_argument(optarg, &a->log_rotation) < 0)
 			a->exit_code = EXIT_USAGE;
 		break;
+	case OPTION_LOG_USER:
+		if (units_parse_uint(optarg, UINT32_MAX, &a->log_user) < 0)
+			a->exit_code = EXIT_USAGE;
+		break;
 	case OPTION_LOG_SERVICE:
 		a->log_service = logservice_from_string(optarg);
 		if (a->log_service == LOGSERVICE_NONE)
@@ -290,6 +306,12 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_WATCHER:
 		a->watched = optarg;
+		break;
+	case OPTION_WATCHER_USER:
+		a->watcher_user = optarg;
+		break;
+	case OPTION_WATCHER_GROUP:
+		a->watcher_group = optarg;
 		break;
 	case OPTION_CHECK_RECORD:
 		a->checks_record = true;
@@ -383,7 +405,8 @@ check_apps(const struct conf *conf)
 		fprintf(stderr, "%s: %s\n", conf->path, http.text);
 		code = EXIT_CONFIG;
 	}
-	if (conf->master.log == LOG_TO_FILE && logwriter_test(conf->master.log_path, &log) < 0) {
+	if (conf->master.log == LOG_TO_FILE &&
+	    logwriter_test(conf->master.log_path, conf_master_log_user(conf), &log) < 0) {
 		fprintf(stderr, "%s: [master] log: %s\n", conf->path, log.text);
 		code = EXIT_CONFIG;
 	}
@@ -765,7 +788,7 @@ help(const struct arguments *a)
 	if (a->log_writer) {
 		(void)snprintf(title, sizeof(title), "broodd: log writer %s", a->log_writer);
 		proc_set_title(title);
-		return logwriter_main(a->log_writer, &a->log_rotation);
+		return logwriter_main(a->log_writer, (uid_t)a->log_user, &a->log_rotation);
 	}
 	if (a->log_service) {
 		(void)snprintf(title, sizeof(title), "broodd: log writer %s",
@@ -783,7 +806,7 @@ help(const struct arguments *a)
 	}
 	if (a->watched) {
 		proc_set_title("broodd: watcher");
-		return watcher_main(a->watched, a->patterns);
+		return watcher_main(a->watched, a->patterns, a->watcher_user, a->watcher_group);
 	}
 	if (a->saved_name)
 		return saver_main(a->saved_name);

@@ -406,6 +406,49 @@ read_file(struct loop *l, const char *app, const struct rollout_wish *wish, stru
 	return r == 0 || r == -ENOMEM ? r : edit && edit->settings && *edit->settings ? -EDOM : -EINVAL;
 }
 
+/* The snapshot has the variables but not their files, so this loads the configuration again. */
+static void
+find_refused_files(const struct loop *l, struct words *refused)
+{
+	struct conf_source source = l->options.source;
+	struct conf_errors errs = {0};
+	struct conf *conf = NULL;
+	struct str text = {0};
+	struct err e;
+
+	if (l->options.adhoc && ownconf_add_next(l, NULL, &text, &e) == 0)
+		source.text = text.data;
+	source.refused_links = refused;
+	(void)conf_load(&source, &conf, &errs); /* other errors wait for the next reload */
+	conf_unref(conf);
+	conf_errors_free(&errs);
+	str_free(&text);
+}
+
+void
+configure_warn_of_links(struct loop *l)
+{
+	struct words refused = {0};
+	bool has_user = false;
+	struct err e;
+
+	for (size_t i = 0; i < l->conf->apps_len && geteuid() == 0; i++) {
+		const struct conf_app *app = l->conf->apps[i];
+
+		has_user |= app->user != NULL;
+		if (launch_check_links(l, app, &e) < 0) {
+			(void)err_wrap(&e, 0, "app %s", app->name);
+			words_add(&refused, e.text);
+		}
+	}
+	if (has_user)
+		find_refused_files(l, &refused);
+	for (size_t i = 0; i < refused.len; i++)
+		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
+		    "the next start or reload will be refused: %s", refused.items[i]);
+	words_free(&refused);
+}
+
 int
 configure_all(struct loop *l, request_id request, struct err *e)
 {

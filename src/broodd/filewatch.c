@@ -287,13 +287,22 @@ on_helper_exit(void *arg, pid_t pid, int wait_status)
 static int
 fork_helper(struct filewatch *w, const char *directory, int in, int out)
 {
-	char *argv[PATTERNS_MAX + 5] = {
-	    (char *)"broodd", (char *)"--watcher", (char *)directory, (char *)"--"};
+	const struct conf_app *app = w->conf->apps[0];
+	char *argv[PATTERNS_MAX + 9] = {(char *)"broodd", (char *)"--watcher", (char *)directory};
 	const int fds[] = {in, out, launch_null_fd(w->loop)};
 	struct spawn_result result;
-	size_t n = 4;
+	size_t n = 3;
 	int r;
 
+	if (app->user) {
+		argv[n++] = (char *)"--watcher-user";
+		argv[n++] = app->user;
+	}
+	if (app->group) {
+		argv[n++] = (char *)"--watcher-group";
+		argv[n++] = app->group;
+	}
+	argv[n++] = (char *)"--";
 	for (size_t i = 0; i < PATTERNS_MAX && w->patterns[i]; i++)
 		argv[n++] = w->patterns[i];
 	r = spawn_helper(argv, w->loop->options.environ, fds, &result);
@@ -339,6 +348,13 @@ same_patterns(char *const *a, char *const *b)
 		if (strcmp(*a, *b) != 0)
 			return false;
 	return !*a && !*b;
+}
+
+static bool
+same_user(const struct conf_app *a, const struct conf_app *b)
+{
+	return strcmp(a->user ? a->user : "", b->user ? b->user : "") == 0 &&
+	       strcmp(a->group ? a->group : "", b->group ? b->group : "") == 0;
 }
 
 static struct filewatch *
@@ -387,7 +403,7 @@ filewatch_follow(struct loop *l, struct conf *conf, const struct conf_app *app)
 
 	(void)snprintf(directory, sizeof(directory), "%s%s%s", cwd, *cwd ? "/" : "", given);
 	if (w && app->watch && r == 0 && strcmp(w->directory, directory) == 0 &&
-	    same_patterns(w->patterns, app->watch))
+	    same_patterns(w->patterns, app->watch) && same_user(w->conf->apps[0], app))
 		return;
 	if (w)
 		end_watch(w);

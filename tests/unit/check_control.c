@@ -547,7 +547,7 @@ START_TEST(K2_a_request_must_end_under_the_next_master_too)
 	inherited = json_pack("{s:{s:[{s:i, s:i, s:s}]}}", "control", "clients", "fd", fds[0],
 	    "role", CTL_ROLE_ADMIN, "unread", "7b" /* { */);
 	loop.options.inherited = inherited;
-	control_load(&loop);
+	control_load(&loop, UINT64_MAX);
 	c = loop.control->clients;
 	ck_assert_ptr_nonnull(c);
 	ck_assert(uv_is_active((uv_handle_t *)&c->deadline));
@@ -735,7 +735,7 @@ START_TEST(logs_give_history_and_follow)
 	ck_assert(
 	    !has(got, "zero") && has(got, "\"line\":\"one\"") && has(got, "\"line\":\"two\""));
 	(void)snprintf(result, sizeof(result),
-	    "\"lines\":2,\"files\":[{\"app\":\"web\",\"path\":\"%s\"}]", log_path);
+	    "\"lines\":2,\"files\":[{\"app\":\"web\",\"path\":\"%s\",\"uid\":0}]", log_path);
 	ck_assert(has(got, result));
 	write_lines("three\n", 1);
 	ck_assert(has(hear(fd), "\"line\":\"three\""));
@@ -886,7 +886,7 @@ main(int argc, char **argv)
 	int failed;
 
 	if (argc >= 3 && strcmp(argv[1], "--log-writer") == 0)
-		return logwriter_main(argv[2], &(struct rotation){0});
+		return logwriter_main(argv[2], 0, &(struct rotation){0});
 	s = suite_create("control");
 	tc = tcase_create("control");
 	tcase_set_timeout(tc, 300);

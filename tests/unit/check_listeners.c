@@ -103,7 +103,7 @@ START_TEST(a_socket_without_its_file_stays_usable_for_its_workers)
 	ls = get(1);
 	worker.fd = dup(ls->fds[0]);
 	ck_assert_int_eq(unlink(address.path), 0);
-	ck_assert_int_eq(listener_give_up(ls, &e), 0);
+	ck_assert_int_eq(listener_give_up(ls, 0, &e), 0);
 	listener_put(&table, ls);
 	ck_assert_int_eq(rmdir(dir), 0);
 	ck_assert_int_eq(poll(&worker, 1, 0), 0);

@@ -116,7 +116,7 @@ START_TEST(the_last_lines_of_a_large_file)
 	static const size_t counts[] = {0, 1, 100, 2000, 49999, 50000};
 
 	write_lines("log", "web", 0, 50000);
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
 		ck_assert_uint_eq(logfile_rewind(file, counts[i], "", ""), counts[i]);
 		assert_lines(50000 - (int)counts[i], 50000);
@@ -135,7 +135,7 @@ START_TEST(files_that_were_put_aside_belong_to_the_log)
 	run("gzip log.2 log.3");
 	write_lines("log.1", "web", 2000, 3000);
 	write_lines("log", "web", 3000, 4000);
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
 		ck_assert_uint_eq(logfile_rewind(file, counts[i], "", ""), counts[i]);
 		assert_lines(4000 - (int)counts[i], 4000);
@@ -150,7 +150,7 @@ START_TEST(a_file_that_moves_is_not_read_twice)
 {
 	write_lines("log.1", "web", 0, 10);
 	write_lines("log", "web", 10, 20);
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 	ck_assert_int_eq(rename("log.1", "log.2"), 0);
 	ck_assert_int_eq(rename("log", "log.1"), 0);
 	write_lines("log", "web", 20, 30);
@@ -158,7 +158,7 @@ START_TEST(a_file_that_moves_is_not_read_twice)
 	assert_lines(0, 20);
 	logfile_close(file);
 	ck_assert_int_eq(unlink("log"), 0);
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 	ck_assert_uint_eq(logfile_rewind(file, 100, "", ""), 20);
 	assert_lines(0, 20);
 }
@@ -172,7 +172,7 @@ START_TEST(times_bound_what_is_read)
 	run("gzip log.2");
 	write_lines("log.1", "web", 20000, 40000);
 	write_lines("log", "web", 40000, 60000);
-	ck_assert_int_eq(logfile_open("log", wants, &f, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &f, &file, NULL), 0);
 	clock_format_wall(BEGIN_MS + 55555, f.since);
 	ck_assert_uint_eq(logfile_rewind(file, SIZE_MAX, f.since, ""), SIZE_MAX);
 	assert_lines(55555, 60000);
@@ -192,11 +192,11 @@ END_TEST
 
 START_TEST(only_logs_can_be_opened)
 {
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), -ENOENT);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), -ENOENT);
 	ck_assert_int_eq(mkdir("log", 0700), 0);
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), -EINVAL);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), -EINVAL);
 	run("rmdir log && : > log");
-	ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+	ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 	ck_assert_uint_eq(logfile_rewind(file, 5, "", ""), 0);
 	assert_lines(0, 0);
 }
@@ -275,15 +275,22 @@ START_TEST(several_files_become_one_stream)
 	write_lines("web", "web", 0, 100);
 	write_lines("bot", "bot", 50, 150);
 	ck_assert(logstore_is_empty(s));
-	ck_assert_int_eq(logstore_add(s, &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web",
-	                                     false, "", "", ""}),
+	ck_assert_int_eq(
+	    logstore_add(s,
+	        &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web", false, "", "", "", 0},
+	        NULL),
 	    0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", ""}), 0);
+	    logstore_add(
+	        s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", "", 0}, NULL),
+	    0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "no", 1, "bot", false, "", "", ""}), 0);
+	    logstore_add(
+	        s, &(struct logstore_app){"b", "no", 1, "bot", false, "", "", "", 0}, NULL),
+	    0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", "", ""}), -ENOENT);
+	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", "", "", 0}, NULL),
+	    -ENOENT);
 	ck_assert(!logstore_is_empty(s) && !logstore_has_twins(s));
 	ck_assert_uint_eq(logstore_rewind(s, 1000), 150);
 	for (char before[25] = ""; (line = logstore_peek(s, &instance)); n++) {
@@ -294,7 +301,9 @@ START_TEST(several_files_become_one_stream)
 	}
 	ck_assert_uint_eq(n, 150);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "web", 0, "bot", false, "", "", ""}), 0);
+	    logstore_add(
+	        s, &(struct logstore_app){"b", "web", 0, "bot", false, "", "", "", 0}, NULL),
+	    0);
 	ck_assert(logstore_has_twins(s));
 	logstore_free(s);
 }
@@ -320,7 +329,8 @@ START_TEST(local_times_merge_across_a_repeated_hour)
 	clock_format_stamp(begin_ms + 3600000, true, stamp);
 	ck_assert_str_eq(stamp, "2025-11-02T01:00:00.000-03:30");
 	for (unsigned k = 0; k < 2; k++) {
-		const struct logstore_app app = {"a", "web", 0, paths[k], false, paths[k], "", ""};
+		const struct logstore_app app = {
+		    "a", "web", 0, paths[k], false, paths[k], "", "", 0};
 		FILE *f = fopen(paths[k], "we");
 
 		ck_assert_ptr_nonnull(f);
@@ -329,7 +339,7 @@ START_TEST(local_times_merge_across_a_repeated_hour)
 			(void)fprintf(f, "%s web.0 %s %" PRIu64 "\n", stamp, paths[k], i);
 		}
 		ck_assert_int_eq(fclose(f), 0);
-		ck_assert_int_eq(logstore_add(s, &app), 0);
+		ck_assert_int_eq(logstore_add(s, &app, NULL), 0);
 	}
 	(void)logstore_rewind(s, SIZE_MAX);
 	for (; (line = logstore_peek(s, &instance)); n++) {
@@ -453,7 +463,7 @@ START_TEST(a_limit_counts_back_through_rotated_files_until_a_compressed_one)
 		int first;
 
 		logfile_close(file);
-		ck_assert_int_eq(logfile_open("log", wants, &all, &file), 0);
+		ck_assert_int_eq(logfile_open("log", 0, wants, &all, &file, NULL), 0);
 		logfile_limit(file, rows[i / 2].bytes);
 		(void)logfile_rewind(file, 1000, i % 2 ? "2000" : "", "");
 		first = next_number();

@@ -40,7 +40,7 @@ start_writer(rlim_t size_limit)
 			_exit(98);
 		fd_close(&ends[1]);
 		(void)setrlimit(RLIMIT_FSIZE, &limit);
-		_exit(logwriter_main(log_path, &rotation));
+		_exit(logwriter_main(log_path, 0, &rotation));
 	}
 	fd_close(&ends[0]);
 	feed = ends[1];
@@ -640,7 +640,7 @@ START_TEST(dash_copies_to_standard_output)
 		if (dup2(ends[0], 0) < 0 || dup2(out, 1) < 0)
 			_exit(98);
 		fd_close(&ends[1]);
-		_exit(logwriter_main("-", &rotation));
+		_exit(logwriter_main("-", 0, &rotation));
 	}
 	fd_close(&ends[0]);
 	feed = ends[1];
@@ -687,31 +687,31 @@ END_TEST
 
 START_TEST(x1_check_refuses_what_is_no_plain_file)
 {
-	ck_assert_int_eq(logwriter_check(in_dir("new.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("new.log"), 0, &err), 0);
 	ck_assert_int_eq(access(in_dir("new.log"), F_OK), 0);
 	ck_assert_int_eq(symlink("new.log", in_dir("link.log")), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("link.log"), &err), -ELOOP);
+	ck_assert_int_eq(logwriter_check(in_dir("link.log"), 0, &err), -ELOOP);
 	ck_assert_int_eq(link(in_dir("new.log"), in_dir("hard.log")), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("hard.log"), &err), -EPERM);
+	ck_assert_int_eq(logwriter_check(in_dir("hard.log"), 0, &err), -EPERM);
 	ck_assert_int_eq(mkfifo(in_dir("fifo"), 0600), 0);
-	ck_assert_int_lt(logwriter_check(in_dir("fifo"), &err), 0);
-	ck_assert_int_eq(logwriter_check("/dev/null", &err), -EINVAL);
-	ck_assert_int_eq(logwriter_check(in_dir("no/such"), &err), -ENOENT);
+	ck_assert_int_lt(logwriter_check(in_dir("fifo"), 0, &err), 0);
+	ck_assert_int_eq(logwriter_check("/dev/null", 0, &err), -EINVAL);
+	ck_assert_int_eq(logwriter_check(in_dir("no/such"), 0, &err), -ENOENT);
 	ck_assert_ptr_nonnull(strstr(err.text, "make the directory first"));
 }
 END_TEST
 
 START_TEST(missing_directories_can_be_created)
 {
-	ck_assert_int_eq(logwriter_make_directory(in_dir("a//b/web.log"), &err), 0);
-	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log"), &err), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("a/b/web.log"), &err), 0);
-	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log/c/x"), &err), -ENOTDIR);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a//b/web.log"), 0, &err), 0);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log"), 0, &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("a/b/web.log"), 0, &err), 0);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log/c/x"), 0, &err), -ENOTDIR);
 	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chown(in_dir("a"), NOBODY, NOBODY), 0);
 	ck_assert_int_eq(symlink("b", in_dir("a/link")), 0);
-	ck_assert_int_eq(logwriter_make_directory(in_dir("a/link/c/web.log"), &err), -EPERM);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/link/c/web.log"), 0, &err), -EPERM);
 	ck_assert_int_lt(access(in_dir("a/b/c"), F_OK), 0);
 }
 END_TEST
@@ -721,24 +721,24 @@ START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chmod(test_dir, 01777), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), -EPERM);
+	ck_assert_int_eq(logwriter_check(in_dir("web.log"), 0, &err), -EPERM);
 	ck_assert_ptr_nonnull(strstr(err.text, "refusing to log as root in a directory"));
 	ck_assert_int_eq(chmod(test_dir, 0755), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("web.log"), 0, &err), 0);
 	ck_assert_int_eq(mkdir(in_dir("logs"), 0755), 0);
 	ck_assert_int_eq(chown(in_dir("logs"), NOBODY, NOBODY), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), 0, &err), 0);
 	/* as /var/log of Ubuntu, where the group syslog may write */
 	ck_assert_int_eq(chown(in_dir("logs"), 0, NOBODY), 0);
 	ck_assert_int_eq(chmod(in_dir("logs"), 0775), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), 0, &err), 0);
 	ck_assert_int_eq(symlink("logs", in_dir("link")), 0);
 	ck_assert_int_eq(chmod(in_dir("logs"), 0755), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("link/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("link/web.log"), 0, &err), 0);
 	ck_assert_int_eq(chown(test_dir, NOBODY, NOBODY), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), &err), 0);
-	ck_assert_int_eq(logwriter_check(in_dir("link/web.log"), &err), -EPERM);
-	ck_assert_int_eq(logwriter_test(in_dir("link/other.log"), &err), -EPERM);
+	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), 0, &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("link/web.log"), 0, &err), -EPERM);
+	ck_assert_int_eq(logwriter_test(in_dir("link/other.log"), 0, &err), -EPERM);
 	ck_assert_ptr_nonnull(strstr(err.text, "use the real path"));
 }
 END_TEST

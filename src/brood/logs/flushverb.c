@@ -12,20 +12,25 @@
 
 #include "lib/client/member.h"
 #include "lib/client/target.h"
+#include "lib/linux/safepath.h"
 #include "lib/log/rotation.h"
 #include "lib/proto/printable.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/logs/logplace.h"
 #include "brood/logs/stream.h"
 
 #define CALL_MS 10000
 
 /* Like the log writer, refuses links: the app's user may own the directory. */
 static int
-empty_file(const char *path)
+empty_file(int dir, const char *name)
 {
-	int fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), r = 0;
+	int fd = openat(dir, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC),
+	    r = 0;
 	struct stat st;
 
 	if (fd < 0)
@@ -40,17 +45,23 @@ empty_file(const char *path)
 
 /* Empties the log at path, and removes its rotated files. */
 static int
-clear_log(const char *path)
+clear_log(const char *path, uid_t user, struct err *e)
 {
+	struct safepath rule = {.user = user, .is_log = true};
+	int dir = safepath_open_parent(&rule, path, e), r;
+	const char *base = path_base(path);
 	char name[PATH_MAX + 16];
-	int r = empty_file(path);
 
+	if (dir < 0)
+		return dir == -ENOENT ? 0 : dir;
+	r = empty_file(dir, base);
 	for (unsigned i = 0; r == 0 && i < 2 * ROTATION_KEEP_MAX; i++) {
-		(void)snprintf(name, sizeof(name), "%s.%u%s", path, i / 2 + 1, i % 2 ? ".gz" : "");
-		if (unlink(name) < 0 && errno != ENOENT)
+		(void)snprintf(name, sizeof(name), "%s.%u%s", base, i / 2 + 1, i % 2 ? ".gz" : "");
+		if (unlinkat(dir, name, 0) < 0 && errno != ENOENT)
 			r = -errno;
 	}
-	return r;
+	fd_close(&dir);
+	return r < 0 ? err_set(e, r, "%s", strerror(-r)) : 0;
 }
 
 /* Returns true if the user named this app of the source's instance, or the whole instance. */
@@ -68,10 +79,12 @@ is_named(const struct stream *st, const struct source *s, const char *app)
 
 /* files: of all apps of the instance. cleared: gets the path as a key. Returns an exit code. */
 static int
-clear_file(const struct stream *st, const struct source *s, const json_t *files, const char *path,
+clear_file(const struct stream *st, const struct source *s, const json_t *files, const json_t *file,
     json_t *cleared)
 {
+	const char *path = text_of(file, "path");
 	const json_t *other;
+	struct err e;
 	size_t i;
 	int r;
 
@@ -87,10 +100,10 @@ clear_file(const struct stream *st, const struct source *s, const json_t *files,
 		    st->cli, "`brood flush -i %s` clears the logs of all its apps", s->in.name);
 		return CLI_FAILED;
 	}
-	r = json_object_get(cleared, path) ? 0 : clear_log(path);
+	r = json_object_get(cleared, path) ? 0 : clear_log(path, logplace_get_user(file), &e);
 	if (r < 0)
 		return cli_fail(st->cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED,
-		    "cannot clear %s: %s", path, strerror(-r));
+		    "cannot clear %s: %s", path, e.text);
 	(void)json_object_set_new(cleared, path, json_true());
 	return CLI_OK;
 }
@@ -113,7 +126,7 @@ flush_source(const struct stream *st, const struct source *s, json_t *cleared)
 		const char *app = text_of(file, "app");
 
 		if (!*named || !*app || strcmp(app, named) == 0)
-			code = clear_file(st, s, files, text_of(file, "path"), cleared);
+			code = clear_file(st, s, files, file, cleared);
 	}
 	/* The log writers count bytes toward the next rotation. */
 	if (master && code == CLI_OK)

@@ -19,11 +19,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/linux/safepath.h"
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/client/interrupt.h"
+#include "lib/util/words.h"
 #include "brood/logs/logline.h"
 
 #define WINDOW_FIRST 65536
@@ -60,6 +63,7 @@ struct reader {
 
 struct logfile {
 	char *path;
+	uid_t user;
 	logfile_want_fn wants;
 	bool (*may_want)(void *arg, const char *text); /* NULL: no prefilter */
 	void *arg;
@@ -230,12 +234,31 @@ take_part(struct logfile *f, int fd, bool is_compressed)
 	return 0;
 }
 
+/* A log belongs to root even in a user's directory, so the directory is judged. A link is judged by its target. */
+static int
+open_part(const char *path, uid_t user, struct err *e)
+{
+	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
+	struct safepath rule = {.user = user};
+	int dir = safepath_open_parent(&rule, path, e), fd;
+
+	if (dir < 0)
+		return dir;
+	fd = openat(dir, path_base(path), flags | O_NOFOLLOW);
+	fd_close(&dir);
+	if (fd >= 0)
+		return fd;
+	if (errno == ELOOP)
+		return safepath_open(&rule, path, flags, e);
+	return err_set(e, -errno, "%s", strerror(errno));
+}
+
 /* Opens a part. Returns as take_part(). */
 static int
-add_part(struct logfile *f, const char *name, bool is_compressed)
+add_part(struct logfile *f, const char *name, bool is_compressed, struct err *e)
 {
-	int fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	int r = fd < 0 ? -errno : take_part(f, fd, is_compressed);
+	int fd = open_part(name, f->user, e);
+	int r = fd < 0 ? fd : take_part(f, fd, is_compressed);
 
 	if (r < 0)
 		fd_close(&fd);
@@ -251,27 +274,31 @@ add_older(struct logfile *f)
 
 	while (r == -EEXIST && ++f->older <= OLDER_MAX) {
 		(void)snprintf(name, sizeof(name), "%s.%u", f->path, f->older);
-		r = add_part(f, name, false);
+		r = add_part(f, name, false, NULL);
 		if (r == -ENOENT) {
 			(void)snprintf(name, sizeof(name), "%s.%u.gz", f->path, f->older);
-			r = add_part(f, name, true);
+			r = add_part(f, name, true, NULL);
 		}
 	}
 	return r == 0;
 }
 
 int
-logfile_open(const char *path, logfile_want_fn wants, void *arg, struct logfile **ret)
+logfile_open(const char *path, uid_t user, logfile_want_fn wants, void *arg, struct logfile **ret,
+    struct err *e)
 {
 	struct logfile *f = mem_calloc(1, sizeof(*f));
 	int r = -ENOMEM;
 
 	if (!f)
 		return r;
-	*f = (struct logfile){
-	    .path = mem_strdup(path), .wants = wants, .arg = arg, .reader = {.fd = -1}};
+	*f = (struct logfile){.path = mem_strdup(path),
+	    .user = user,
+	    .wants = wants,
+	    .arg = arg,
+	    .reader = {.fd = -1}};
 	if (f->path)
-		r = add_part(f, path, false);
+		r = add_part(f, path, false, e);
 	/* The log writer may have put the file aside, and not begun the next one yet. */
 	if (r == -ENOENT && add_older(f))
 		r = 0;

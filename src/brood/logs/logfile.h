@@ -8,15 +8,19 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
+struct err;
 struct logfile;
 
 /* Returns true if the user wants this line. line is terminated, without its newline; the function may
  * change it, and keep pointers into it until the next line is read. */
 typedef bool (*logfile_want_fn)(void *arg, char *line, size_t len);
 
-/* Opens the log. Returns 0, -ENOENT if there is neither PATH nor PATH.1, or another negative errno. */
-int logfile_open(const char *path, logfile_want_fn wants, void *arg, struct logfile **ret);
+/* Opens the log; lib/linux/safepath.h explains `user`. Returns 0, -ENOENT if there is neither PATH nor PATH.1, or
+ * another negative errno. After -EPERM, e has the reason; it may be NULL. */
+int logfile_open(const char *path, uid_t user, logfile_want_fn wants, void *arg,
+    struct logfile **ret, struct err *e);
 void logfile_close(struct logfile *f); /* NULL is fine */
 
 /* Confines the next logfile_rewind() to the log's last bytes, and to files that are not compressed.

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/linux/safepath.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -76,6 +77,7 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 {
 	const char *const streams[CONF_OUTPUTS] = {app->log_err_set ? "out" : NULL, "err", "copy"};
 	struct conf_log log = conf_app_log(app, output);
+	json_int_t uid = log.kind == LOG_TO_FILE ? safepath_find_user(app->user) : 0;
 	struct str path = {0};
 
 	if (log.kind == LOG_TO_FILE && *log.path != '/' && s->directory)
@@ -84,9 +86,9 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 		str_add(&path, log.kind == LOG_TO_FILE ? log.path : own);
 	if (path.len > 0 && !str_failed(&path))
 		(void)json_array_append_new(
-		    places, json_pack("{s:o, s:o, s:s*, s:o*}", "app", json_shown(app->name),
+		    places, json_pack("{s:o, s:o, s:s*, s:o*, s:I}", "app", json_shown(app->name),
 		                "path", json_shown(path.data), "stream", streams[output], "raw",
-		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL));
+		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL, "uid", uid));
 	str_free(&path);
 }
 
@@ -106,8 +108,17 @@ logplace_of_saved(const struct saved *s)
 		add_place(places, s, app, own, CONF_COPY);
 	}
 	if (!conf && own)
-		(void)json_array_append_new(places, json_pack("{s:o}", "path", json_shown(own)));
+		(void)json_array_append_new(
+		    places, json_pack("{s:o, s:i}", "path", json_shown(own), "uid", 0));
 	conf_unref(conf);
 	mem_free(own);
 	return places;
+}
+
+uid_t
+logplace_get_user(const json_t *place)
+{
+	const json_t *uid = json_object_get(place, "uid");
+
+	return json_is_integer(uid) ? (uid_t)json_integer_value(uid) : SAFEPATH_UNKNOWN;
 }

@@ -5,6 +5,7 @@
 #define BROOD_CLI_LOGPLACE_H
 
 #include <jansson.h>
+#include <sys/types.h>
 
 #include "brood/logs/logline.h"
 
@@ -26,5 +27,7 @@ char *logplace_own_file(const char *instance);
  * function records the time of the deletion beside the log. The second copies that time, or "". */
 void logplace_note_deletion(const char *instance);
 void logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1]);
+/* Returns the user of struct safepath for such a place, or for one of a master's "files". Older masters name none. */
+uid_t logplace_get_user(const json_t *place);
 
 #endif

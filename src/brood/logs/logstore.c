@@ -117,8 +117,9 @@ wants(void *arg, char *text, size_t len)
 
 /* Returns the file, opened, or NULL with *ret_error. */
 static struct file *
-find_or_open(struct logstore *s, const char *instance, const char *path, int *ret_error)
+find_or_open(struct logstore *s, const struct logstore_app *app, int *ret_error, struct err *e)
 {
+	const char *instance = app->instance, *path = app->path;
 	struct file *f = s->files;
 
 	while (f && (strcmp(f->path, path) != 0 || strcmp(f->instance, instance) != 0))
@@ -133,7 +134,7 @@ find_or_open(struct logstore *s, const char *instance, const char *path, int *re
 	f->instance = mem_strdup(instance);
 	f->path = mem_strdup(path);
 	if (f->instance && f->path)
-		*ret_error = logfile_open(path, wants, f, &f->log);
+		*ret_error = logfile_open(path, app->user, wants, f, &f->log, e);
 	if (*ret_error < 0) {
 		file_free(f);
 		return NULL;
@@ -144,10 +145,10 @@ find_or_open(struct logstore *s, const char *instance, const char *path, int *re
 }
 
 int
-logstore_add(struct logstore *s, const struct logstore_app *app)
+logstore_add(struct logstore *s, const struct logstore_app *app, struct err *e)
 {
 	int error = 0;
-	struct file *f = find_or_open(s, app->instance, app->path, &error);
+	struct file *f = find_or_open(s, app, &error, e);
 	struct choice *c;
 
 	if (!f)

@@ -6,9 +6,11 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 #include "brood/logs/logline.h"
 
+struct err;
 struct logstore;
 
 /* An app, and which of its lines to take from its file. All strings are copied. */
@@ -21,14 +23,15 @@ struct logstore_app {
 	const char *stream; /* "out" or "err" if only that one goes to the file, else "" */
 	const char *after; /* lines up to this time are left out of the whole file. "": none */
 	const char *until; /* the last time; the master has the lines after it. "": no limit */
+	uid_t user; /* see logfile_open() */
 };
 
 /* filter: must outlive the store. Returns NULL if out of memory. */
 struct logstore *logstore_new(struct logfilter *filter);
 void logstore_free(struct logstore *s); /* NULL is fine */
 
-/* Opens the file unless the store has it already. Returns 0, or a negative errno. */
-int logstore_add(struct logstore *s, const struct logstore_app *app);
+/* Opens the file unless the store has it already. Returns as logfile_open(). */
+int logstore_add(struct logstore *s, const struct logstore_app *app, struct err *e);
 /* Returns true if no file was added. */
 bool logstore_is_empty(const struct logstore *s);
 /* Returns true if two instances have an app of the same name. */

@@ -12,6 +12,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
 #include "lib/log/log.h"
+#include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "brood/cli.h"
 #include "brood/resolve.h"
@@ -212,7 +213,9 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	    .stream = text_of(file, "stream"),
 	    .after = after,
 	    .until = until,
+	    .user = logplace_get_user(file),
 	};
+	struct err e = {0};
 	int r;
 
 	if ((app && wanted && strcmp(app, wanted) != 0) || strcmp(row.stream, "copy") == 0)
@@ -224,16 +227,18 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	    (s->in.client || saved_get_boot(saved_run_dir(cli), s->in.name) != SAVED_NOT))
 		logplace_get_deletion(s->in.name, after);
 	set_until(l, s, row.app, until);
-	r = logstore_add(l->files, &row);
+	r = logstore_add(l->files, &row, &e);
 	if (r == 0 && *until && row.app)
 		drop_doubles(&l->st, s, &row);
 	if (r == 0 || (r == -ENOENT && s->in.client))
 		return CLI_OK;
+	if (r != -EPERM)
+		(void)err_set(&e, r, "%s", strerror(-r));
 	if (!s->in.client)
-		return cli_fail(cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s: %s", row.path,
-		    strerror(-r));
+		return cli_fail(
+		    cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s: %s", row.path, e.text);
 	if (cli->has_lines || logfilter_is_on(&l->filter))
-		cli_hint(cli, "(%s: %s: the older lines are missing)", row.path, strerror(-r));
+		cli_hint(cli, "(%s: %s: the older lines are missing)", row.path, e.text);
 	return CLI_OK;
 }
 
@@ -542,7 +547,8 @@ logs_find_ended(struct stream *st, const struct target *t)
 	/* A master that was started in another way leaves its log, too. */
 	path = name && !is_saved ? logplace_own_file(name) : NULL;
 	if (path)
-		code = add_ended(st, name, target, json_pack("[{s:o}]", "path", json_shown(path)));
+		code = add_ended(st, name, target,
+		    json_pack("[{s:o, s:i}]", "path", json_shown(path), "uid", 0));
 	mem_free(path);
 	return code;
 }

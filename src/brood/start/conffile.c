@@ -6,6 +6,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "lib/conf/links.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/str.h"
 
@@ -42,4 +44,21 @@ conffile_add_text(const char *path, struct str *out)
 	for (ssize_t n; fd >= 0 && out->len < TEXT_MAX && (n = read(fd, buf, sizeof(buf))) > 0;)
 		str_add_n(out, buf, (size_t)n);
 	fd_close(&fd);
+}
+
+bool
+conffile_has_refused_link(const char *text, struct err *e)
+{
+	struct words refused = {0};
+	struct conf *conf = conffile_load_source(
+	    (struct conf_source){.path = "settings", .text = text, .refused_links = &refused},
+	    NULL);
+	int r = refused.len > 0 ? err_set(e, -1, "%s", refused.items[0]) : 0;
+
+	for (size_t i = 0; conf && i < conf->apps_len && r == 0; i++)
+		if (conf_check_links(conf->apps[i], true, e) < 0)
+			r = err_wrap(e, -1, "app %s", conf->apps[i]->name);
+	conf_unref(conf);
+	words_free(&refused);
+	return r < 0;
 }

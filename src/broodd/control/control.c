@@ -411,18 +411,39 @@ save_waiters(const struct client *c)
 	return ids;
 }
 
+struct upgrade_request {
+	struct client *client;
+	json_t *id;
+	struct stepfeed feed;
+};
+
+static bool
+send_progress(void *arg, const struct journal_event *e)
+{
+	struct upgrade_request *r = arg;
+	json_t *params = stepfeed_event(&r->feed, r->client->control->loop->core, e);
+
+	if (!params)
+		return false;
+	(void)json_object_set(params, "id", r->id);
+	rpc_add_notification(&r->client->out, "progress", params);
+	return true;
+}
+
 static void
-answer_upgrade(struct client *c, const json_t *ids)
+answer_upgrade(struct client *c, const json_t *ids, uint64_t first_event)
 {
 	const char *before =
 	    json_string_value(json_object_get(c->control->loop->options.inherited, "version"));
 	struct str text = {0};
-	const json_t *id;
+	json_t *id;
 	size_t i;
 
 	str_addf(&text, "upgraded from %s to %s", before ? before : "?", PACKAGE_VERSION);
 	json_array_foreach(ids, i, id)
 	{
+		journal_walk_events(c->control->loop->journal, first_event, send_progress,
+		    &(struct upgrade_request){.client = c, .id = id});
 		rpc_add_result(&c->out, id, json_pack("{s:s}", "message", str_text(&text)));
 	}
 	str_free(&text);
@@ -459,7 +480,7 @@ control_save(const struct loop *l)
 }
 
 static void
-load_client(struct control *ctl, const json_t *o)
+load_client(struct control *ctl, const json_t *o, uint64_t first_event)
 {
 	int fd = (int)json_integer_value(json_object_get(o, "fd"));
 	struct client *c = client_admit(ctl, fd, CTL_ROLE_NONE);
@@ -472,7 +493,7 @@ load_client(struct control *ctl, const json_t *o)
 	len = fields_load_bytes(o, "unsent", &bytes);
 	str_add_n(&c->out, bytes ? bytes : "", len);
 	mem_free(bytes);
-	answer_upgrade(c, json_object_get(o, "awaits"));
+	answer_upgrade(c, json_object_get(o, "awaits"), first_event);
 	len = fields_load_bytes(o, "unread", &bytes);
 	if (len > 0)
 		client_feed(c, bytes, len);
@@ -481,14 +502,14 @@ load_client(struct control *ctl, const json_t *o)
 }
 
 void
-control_load(struct loop *l)
+control_load(struct loop *l, uint64_t first_event)
 {
 	const json_t *control = json_object_get(l->options.inherited, "control"), *o;
 	size_t i;
 
 	json_array_foreach(json_object_get(control, "clients"), i, o)
 	{
-		load_client(l->control, o);
+		load_client(l->control, o, first_event);
 	}
 	follow_update_watch(l->control);
 	attach_resume(l->control);

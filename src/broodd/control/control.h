@@ -54,7 +54,8 @@ void control_done(struct loop *l);
 /* For another master: the listening socket and the clients. control_init() takes over the socket if
  * options.inherited has it, and control_load() the clients, when the master is ready to answer them. */
 json_t *control_save(const struct loop *l);
-void control_load(struct loop *l);
+/* A client that asked for the upgrade gets the events from the sequence number first_event on, before its answer. */
+void control_load(struct loop *l, uint64_t first_event);
 /* Makes a connection for a process that the master starts, and that may only read the state. Returns
  * the process's end, which the caller closes, or a negative errno. */
 int control_connect_reader(struct loop *l);

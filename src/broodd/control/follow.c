@@ -282,17 +282,19 @@ follow_tell_lost(struct client *c)
 
 /* Does nothing if path is NULL. stream is NULL for a file that gets both streams. */
 static void
-add_log_file(
-    const struct client *c, json_t *files, const char *app, const char *path, const char *stream)
+add_log_file(const struct client *c, json_t *files, const char *app, enum conf_output output,
+    const char *path, const char *stream)
 {
+	json_int_t uid = output_app_user(c->control->loop->output, app, output);
 	struct str masked = {0};
 
 	/* The path may contain an expanded variable. */
 	if (path && c->role < CTL_ROLE_ADMIN)
 		secret_mask(path, &masked);
 	if (path && (c->role == CTL_ROLE_ADMIN || strcmp(path, str_text(&masked)) == 0))
-		(void)json_array_append_new(files, json_pack("{s:s, s:o, s:s*}", "app", app, "path",
-		                                       json_shown(path), "stream", stream));
+		(void)json_array_append_new(files,
+		    json_pack("{s:s, s:o, s:s*, s:I}", "app", app, "path", json_shown(path),
+		        "stream", stream, "uid", uid));
 	str_free(&masked);
 }
 
@@ -313,12 +315,12 @@ files_to_json(const struct client *c, const char *only, bool all)
 		err = output_app_file(l->output, a->name, CONF_ERR, all);
 		copy = all ? output_app_file(l->output, a->name, CONF_COPY, true) : NULL;
 		if (out && err && strcmp(out, err) == 0) {
-			add_log_file(c, files, a->name, out, NULL);
+			add_log_file(c, files, a->name, CONF_OUT, out, NULL);
 		} else {
-			add_log_file(c, files, a->name, out, "out");
-			add_log_file(c, files, a->name, err, "err");
+			add_log_file(c, files, a->name, CONF_OUT, out, "out");
+			add_log_file(c, files, a->name, CONF_ERR, err, "err");
 		}
-		add_log_file(c, files, a->name, copy, NULL);
+		add_log_file(c, files, a->name, CONF_COPY, copy, NULL);
 		mem_free(out);
 		mem_free(err);
 		mem_free(copy);

@@ -1,6 +1,7 @@
 /*
  * commitid: follows gitrepository-layout(5). The files may belong to another user than the master, so
- * it reads only regular files, only a bounded amount, and follows no link to a file.
+ * it reads only regular files, only a bounded amount, and follows no link to a file. A file that names
+ * another path counts as a link under the rule of lib/linux/safepath.h.
  */
 #include "broodd/launch/commitid.h"
 
@@ -11,18 +12,49 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
+#include "broodd/launch/releaselink.h"
 #include "lib/format/releasename.h"
+#include "lib/linux/safepath.h"
 #include "lib/util/fd.h"
 #include "lib/util/words.h"
 
 #define ID_MIN         7
 #define FILE_BYTES_MAX (4L * 1024 * 1024)
 
-static FILE *
-open_regular(int dir, const char *name)
+/* A path, and the links that have led to it. */
+struct route {
+	char path[PATH_MAX]; /* empty if it would be too long */
+	struct safepath rule;
+};
+
+static struct route
+route_to(const struct route *dir, const char *name)
 {
-	int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	struct route to = {.rule = dir->rule};
+
+	if (!*dir->path || snprintf(to.path, sizeof(to.path), "%s/%s",
+	                       *name == '/' ? "" : dir->path, name) >= PATH_MAX)
+		to.path[0] = '\0';
+	return to;
+}
+
+/* Call this after reading a path from the file `name` in dir. */
+static void
+count_as_link(struct route *dir, const char *name)
+{
+	struct route file = route_to(dir, name);
+
+	safepath_add_link(&dir->rule, file.path);
+}
+
+static FILE *
+open_regular(const struct route *dir, const char *name)
+{
+	struct route to = route_to(dir, name);
+	int fd =
+	    safepath_open(&to.rule, to.path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, NULL);
 	FILE *file = NULL;
 	struct stat st;
 
@@ -45,7 +77,7 @@ read_line(FILE *file, char line[PATH_MAX])
 }
 
 static bool
-read_first_line(int dir, const char *name, char line[PATH_MAX])
+read_first_line(const struct route *dir, const char *name, char line[PATH_MAX])
 {
 	FILE *file = open_regular(dir, name);
 	bool has_line = file && read_line(file, line);
@@ -66,7 +98,7 @@ take_id(const char *text, size_t len, char ret[COMMITID_SIZE])
 }
 
 static bool
-read_id(int dir, const char *name, char ret[COMMITID_SIZE])
+read_id(const struct route *dir, const char *name, char ret[COMMITID_SIZE])
 {
 	char line[PATH_MAX];
 
@@ -74,7 +106,7 @@ read_id(int dir, const char *name, char ret[COMMITID_SIZE])
 }
 
 static bool
-read_packed_ref(int dir, const char *ref, char ret[COMMITID_SIZE])
+read_packed_ref(const struct route *dir, const char *ref, char ret[COMMITID_SIZE])
 {
 	FILE *file = open_regular(dir, "packed-refs");
 	char line[PATH_MAX];
@@ -91,67 +123,63 @@ read_packed_ref(int dir, const char *ref, char ret[COMMITID_SIZE])
 	return is_found;
 }
 
-static int
-open_directory(int dir, const char *path)
-{
-	return openat(dir, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-}
-
 /* A worktree has a HEAD of its own, but shares the branches of its repository. */
 static bool
-read_ref(int git, const char *ref, char ret[COMMITID_SIZE])
+read_ref(struct route git, const char *ref, char ret[COMMITID_SIZE])
 {
 	char line[PATH_MAX];
-	int common = open_directory(git, read_first_line(git, "commondir", line) ? line : ".");
-	bool is_found = common >= 0 && word_begins(ref, "refs/") && !strstr(ref, "..") &&
-	                (read_id(common, ref, ret) || read_packed_ref(common, ref, ret));
 
-	fd_close(&common);
-	return is_found;
+	if (read_first_line(&git, "commondir", line)) {
+		count_as_link(&git, "commondir");
+		git = route_to(&git, line);
+	}
+	return word_begins(ref, "refs/") && !strstr(ref, "..") &&
+	       (read_id(&git, ref, ret) || read_packed_ref(&git, ref, ret));
 }
 
 static bool
-read_head(int dir, char ret[COMMITID_SIZE])
+read_head(struct route dir, char ret[COMMITID_SIZE])
 {
 	char line[PATH_MAX];
-	bool is_elsewhere = read_first_line(dir, ".git", line) && word_begins(line, "gitdir: ");
-	int git = open_directory(dir, is_elsewhere ? line + strlen("gitdir: ") : ".git");
-	bool is_found = git >= 0 && read_first_line(git, "HEAD", line) &&
-	                (word_begins(line, "ref: ") ? read_ref(git, line + strlen("ref: "), ret)
-	                                            : take_id(line, strlen(line), ret));
+	bool is_elsewhere = read_first_line(&dir, ".git", line) && word_begins(line, "gitdir: ");
 
-	fd_close(&git);
-	return is_found;
+	if (is_elsewhere)
+		count_as_link(&dir, ".git");
+	dir = route_to(&dir, is_elsewhere ? line + strlen("gitdir: ") : ".git");
+	if (!read_first_line(&dir, "HEAD", line))
+		return false;
+	if (!word_begins(line, "ref: "))
+		return take_id(line, strlen(line), ret);
+	count_as_link(&dir, "HEAD");
+	return read_ref(dir, line + strlen("ref: "), ret);
 }
 
 /* Replaces *dir with its parent. Like git, stops at the top of a repository or file system, and returns false. */
 static bool
-move_to_parent(int *dir)
+move_to_parent(struct route *dir)
 {
+	struct route git = route_to(dir, ".git");
 	struct stat own, above;
-	int parent;
 
-	if (fstatat(*dir, ".git", &own, AT_SYMLINK_NOFOLLOW) == 0 || fstat(*dir, &own) == -1)
+	if (lstat(git.path, &own) == 0 || stat(dir->path, &own) == -1)
 		return false;
-	parent = open_directory(*dir, "..");
-	fd_close(dir);
-	*dir = parent;
-	return parent >= 0 && fstat(parent, &above) == 0 && above.st_dev == own.st_dev &&
+	*dir = route_to(dir, "..");
+	return stat(dir->path, &above) == 0 && above.st_dev == own.st_dev &&
 	       above.st_ino != own.st_ino;
 }
 
 bool
-commitid_find(const struct release *r, char ret[COMMITID_SIZE])
+commitid_find(const struct launch *la, char ret[COMMITID_SIZE])
 {
+	const struct release *r = launch_get_release(la);
 	bool is_in_place = r->links.len == 0 && release_name(r->root) == r->root;
-	int dir = open_directory(AT_FDCWD, r->root);
+	struct route dir = {.rule = safepath_for_reader(launch_other_user(la))};
 	bool is_found;
 
-	if (dir < 0)
-		return false;
+	(void)snprintf(dir.path, sizeof(dir.path), "%s", r->root);
+	release_count_links(r, r->root, &dir.rule);
 	do
-		is_found = read_id(dir, "REVISION", ret) || read_head(dir, ret);
+		is_found = read_id(&dir, "REVISION", ret) || read_head(dir, ret);
 	while (!is_found && is_in_place && move_to_parent(&dir));
-	fd_close(&dir);
 	return is_found;
 }

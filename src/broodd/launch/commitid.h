@@ -8,11 +8,11 @@
 
 #define COMMITID_SIZE 65 /* SHA-256 in hexadecimal, and a NUL */
 
-struct release;
+struct launch;
 
-/* Reads the file REVISION in the release's directory, or else the HEAD of its .git. Only 7 to 64 hexadecimal
+/* Reads the file REVISION in the launch's release, or else the HEAD of its .git. Only 7 to 64 hexadecimal
  * digits count. Parent directories are searched only for code that is updated in place, because a repository
  * around release directories says nothing about them. Returns false if there is no id; ret is then undefined. */
-bool commitid_find(const struct release *r, char ret[COMMITID_SIZE]);
+bool commitid_find(const struct launch *la, char ret[COMMITID_SIZE]);
 
 #endif

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "lib/conf/links.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/format/filekind.h"
@@ -447,7 +448,8 @@ needs_cluster(const struct conf_app *app)
 static int
 resolve_take(struct launch *la, struct err *e)
 {
-	struct trail trail = {.files = &files_of_system, .directory = la->directory};
+	const struct files files = files_of_user(launch_other_user(la));
+	struct trail trail = {.files = &files, .directory = la->directory};
 	struct str line = {0};
 	enum follow command;
 	bool is_eval;
@@ -714,6 +716,19 @@ tell_of_rights(const struct launch *la)
 }
 
 int
+launch_check_links(const struct loop *l, const struct conf_app *app, struct err *e)
+{
+	bool binds = true;
+
+	for (size_t i = 0; i < app->listen_len; i++) {
+		const struct listener *ls = listener_find(&l->launches->listeners, app->listen[i].key);
+
+		binds = binds && !(ls && ls->inherited);
+	}
+	return conf_check_links(app, binds, e);
+}
+
+int
 launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app,
     struct release *release, unsigned workers, struct launch **ret, struct err *e)
 {
@@ -723,7 +738,9 @@ launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app,
 
 	r = prepare(l, conf, app, release, &la, &code, e);
 	if (r == 0) {
-		r = output_app_prepare(l->output, app, e);
+		r = l->launches->past ? 0 : launch_check_links(l, app, e);
+		if (r == 0)
+			r = output_app_prepare(l->output, app, e);
 		code = code_of(r, 73);
 		if (r == 0) {
 			r = launch_get_listeners(l, la, workers, e);
@@ -774,7 +791,7 @@ check_log(struct launch *la, struct err *e)
 {
 	for (int i = CONF_OUT; i <= CONF_ERR; i++) {
 		struct conf_log log = conf_app_log(la->app, i);
-		int r = log.kind == LOG_TO_FILE ? logwriter_test(log.path, e) : 0;
+		int r = log.kind == LOG_TO_FILE ? logwriter_test(log.path, launch_other_uid(la), e) : 0;
 
 		/* output_app_prepare() creates the directory; a check changes nothing. */
 		if (r < 0 && !(r == -ENOENT && la->app->log_mkdir))
@@ -792,9 +809,8 @@ check_sockets(struct launch *la, struct err *e)
 	int r = 0;
 
 	for (size_t i = 0; i < app->listen_len && r == 0; i++)
-		if (app->listen[i].kind == LISTEN_UNIX &&
-		    !unixsock_may_make_directory(app->listen[i].path))
-			r = unixsock_check_directory(app->listen[i].path, e);
+		if (app->listen[i].kind == LISTEN_UNIX)
+			r = unixsock_check_directory(app->listen[i].path, launch_other_uid(la), e);
 	return r < 0 ? err_wrap(e, r, "listen") : 0;
 }
 
@@ -898,6 +914,18 @@ launch_user(const struct launch *la, uid_t *ret_uid, gid_t *ret_gid)
 		*ret_gid = la->user.gid;
 	}
 	return la->change_user;
+}
+
+const struct cred_user *
+launch_other_user(const struct launch *la)
+{
+	return la->change_user && la->user.uid != geteuid() ? &la->user : NULL;
+}
+
+uid_t
+launch_other_uid(const struct launch *la)
+{
+	return launch_other_user(la) ? la->user.uid : 0;
 }
 
 int

@@ -18,6 +18,7 @@
 #include "lib/spawn/spawn.h"
 
 struct loop;
+struct cred_user;
 struct err;
 struct launch;
 struct listener;
@@ -46,6 +47,9 @@ int launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app
 /* Checks an app for broodd -t, which must work beside the running instance, so it opens no port.
  * Writes all errors to e, one on each line. */
 int launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_root, struct err *e);
+/* Like conf_check_links(), so it also covers logs and sockets that are open already. The service manager's sockets
+ * are exempt. */
+int launch_check_links(const struct loop *l, const struct conf_app *app, struct err *e);
 /* Also closes listeners that no other launch uses. */
 void launch_free(struct loop *l, struct launch *launch);
 const struct conf_app *launch_conf(const struct launch *launch);
@@ -57,6 +61,9 @@ struct release *launch_get_release(const struct launch *launch);
 const char *launch_release(const struct launch *launch);
 /* Returns true if workers run as another user than the master, and which one. */
 bool launch_user(const struct launch *launch, uid_t *ret_uid, gid_t *ret_gid);
+/* Return the workers' user if the master is root and they are not. Otherwise they return NULL and 0. */
+const struct cred_user *launch_other_user(const struct launch *la);
+uid_t launch_other_uid(const struct launch *la);
 /* Returns a descriptor of /dev/null for reading and writing. It stays open until launch_done(). */
 int launch_null_fd(const struct loop *l);
 /* Calls fn for each link that a new worker would get replaced now. */

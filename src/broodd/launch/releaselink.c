@@ -14,6 +14,7 @@
 #include "broodd/launch/release.h"
 #include "lib/cmdline/codeword.h"
 #include "lib/conf/conf.h"
+#include "lib/linux/safepath.h"
 #include "lib/util/mem.h"
 #include "lib/util/projectdir.h"
 #include "lib/util/str.h"
@@ -280,4 +281,13 @@ release_pin_command(const struct release *r, char **argv)
 	}
 	mem_free(code.text);
 	return rc;
+}
+
+void
+release_count_links(const struct release *r, const char *path, struct safepath *rule)
+{
+	for (size_t i = 0; i < r->links.len; i++)
+		if (word_begins(path, r->targets.items[i]) ||
+		    word_begins(r->targets.items[i], path))
+			safepath_add_link(rule, r->links.items[i]);
 }

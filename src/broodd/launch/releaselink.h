@@ -8,6 +8,7 @@
 #include <stddef.h>
 
 struct release;
+struct safepath;
 struct release_source;
 
 /* The kind of file at the end of a path decides which of its links count. */
@@ -35,5 +36,7 @@ char *release_pin_path(const struct release *r, const char *directory, char *pat
 char *release_pin_text(const struct release *r, char *text);
 /* Does that to each word of a command, which must not be empty. Returns 0 or -ENOMEM. */
 int release_pin_command(const struct release *r, char **argv);
+/* Counts in rule the release links that led to path, which is a real path. */
+void release_count_links(const struct release *r, const char *path, struct safepath *rule);
 
 #endif

@@ -111,6 +111,8 @@ struct listener_table {
 					 * many slots */
 	const char *steer_cache; /* see steer_may_swap() */
 	bool keeps_inherited; /* until listeners_close_unused(): a first start may be retried */
+	uid_t user; /* for following the path of a listener that is opened now (lib/linux/safepath.h) */
+	bool keeps_refused; /* a listener whose lost file may not be restored is used as it is */
 	bool reuses_address; /* a UDP listener that is opened now gets SO_REUSEADDR */
 	bool opens_rival; /* a TCP listener that is opened now overlaps another, and is muted */
 	unsigned first_slot, first_seat; /* a group that is opened now sends its first connections there */
@@ -157,6 +159,7 @@ struct listener_file {
 	mode_t mode;
 	uid_t uid;
 	gid_t gid;
+	uid_t user; /* as in struct listener_table */
 };
 /* UNIX: opens a listener for conf with such a file and a spare link. Returns a reference, or NULL. */
 struct listener *listener_open_unix(struct listener_table *t, const struct conf_listen *conf,
@@ -173,8 +176,9 @@ void listener_restore_file(const struct listener *ls);
  * file of its own. */
 void listener_keep_file(const struct listener *ls);
 /* Makes the next listener_get() of the address open a new socket, and makes the directory again if it
- * is missing. Workers keep the old socket. Returns 0, or a negative errno with a text. */
-int listener_give_up(struct listener *ls, struct err *e);
+ * is missing. Workers keep the old socket. Returns 0, or a negative errno with a text. user is as in struct
+ * listener_table; if a link is refused, nothing changes. */
+int listener_give_up(struct listener *ls, uid_t user, struct err *e);
 /* Gives per-slot and steered listeners sockets for at least `workers` slots. The caller then steers
  * a steered listener again, because its program does not know the new sockets. listener_shrink()
  * closes the sockets of slots from `workers` on, but only of per-slot listeners: steered ones keep

@@ -160,9 +160,9 @@ on_complaint(uv_poll_t *poll, int status, int events)
 static int
 logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, struct err *e)
 {
-	char rotation[ROTATION_ARGUMENT_MAX];
+	char rotation[ROTATION_ARGUMENT_MAX], user[16];
 	char *to_file[] = {"broodd", "--log-writer", p->sink->path ? p->sink->path : "-",
-	    "--log-rotation", rotation, NULL};
+	    "--log-rotation", rotation, "--log-user", user, NULL};
 	char *to_service[] = {"broodd", "--log-service",
 	    (char *)(uintptr_t)logservice_to_string(p->sink->service), NULL};
 	int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -171,6 +171,7 @@ logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, stru
 	const int fds[3] = {input, standard > 0 ? standard : null_fd, p->complaints[1]};
 	int err = null_fd < 0 ? -errno : 0;
 
+	(void)snprintf(user, sizeof(user), "%u", (unsigned)p->sink->user);
 	rotation_to_argument(follows_module ? &p->set->module : &p->sink->rotation, rotation);
 	if (err == 0)
 		err = spawn_helper(
@@ -312,7 +313,7 @@ logproc_start(struct sink *s, struct logproc **ret, struct err *e)
 	struct logproc *p;
 	int pipe_fds[2] = {-1, -1};
 	/* A writer that cannot open its file says so, and ends. */
-	int err = s->path && !s->set->host->takes_over ? logwriter_check(s->path, e) : 0;
+	int err = s->path && !s->set->host->takes_over ? logwriter_check(s->path, s->user, e) : 0;
 
 	if (err < 0)
 		return err;

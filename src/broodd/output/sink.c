@@ -431,7 +431,7 @@ sink_open_standard(
 }
 
 int
-sink_open_file(struct sink_set *set, const char *path, const struct rotation *rotation,
+sink_open_file(struct sink_set *set, const char *path, uid_t user, const struct rotation *rotation,
     struct sink **ret, struct err *e)
 {
 	struct sink *s;
@@ -448,6 +448,7 @@ sink_open_file(struct sink_set *set, const char *path, const struct rotation *ro
 		return err_set(e, -ENOMEM, "out of memory");
 	s->rotation = *rotation;
 	s->takes_records = true;
+	s->user = user;
 	s->path = mem_strdup(path);
 	if (s->path)
 		return start_writer(s, ret, e);
@@ -489,6 +490,15 @@ sink_set_rotation(struct sink *s, const struct rotation *rotation)
 	if (!s || !s->path || rotation_equal(&s->rotation, rotation))
 		return;
 	s->rotation = *rotation;
+	logproc_replace(s->proc);
+}
+
+void
+sink_set_user(struct sink *s, uid_t user)
+{
+	if (!s || !s->path || user == 0 || user == s->user)
+		return;
+	s->user = user;
 	logproc_replace(s->proc);
 }
 

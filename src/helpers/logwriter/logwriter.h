@@ -11,15 +11,14 @@
 struct err;
 struct rotation;
 
-/* Opens path for appending as the writer will (O_APPEND|O_CREAT|O_NOFOLLOW, 0640; as root, refuses
- * a directory that others can replace or that everybody may write; refuses what is no regular
- * file): a check at start, so that a wrong path is an error and not a surprise. 0 or negative
- * errno. */
-int logwriter_check(const char *path, struct err *e);
+/* Opens path for appending as the writer will (O_APPEND|O_CREAT|O_NOFOLLOW, 0640), so that a wrong path is an
+ * error at the start. It must be a regular file. Root also refuses a world-writable directory, and follows links
+ * by the rule of lib/linux/safepath.h, which explains `user`. Returns 0 or a negative errno. */
+int logwriter_check(const char *path, uid_t user, struct err *e);
 /* The same without making the file. */
-int logwriter_test(const char *path, struct err *e);
+int logwriter_test(const char *path, uid_t user, struct err *e);
 /* Creates the missing directories above path, where the same rules allow a file. 0 or negative errno. */
-int logwriter_make_directory(const char *path, struct err *e);
+int logwriter_make_directory(const char *path, uid_t user, struct err *e);
 /* Body of the process: reads descriptor 0 until EOF, appends whole lines to path; SIGUSR1
  * reopens (the old file is kept when that fails, L4, S7); TERM and INT are ignored so that last
  * words get out; ends at EOF. Returns the exit code. path "-": copies to descriptor 1 as it is
@@ -31,6 +30,6 @@ int logwriter_make_directory(const char *path, struct err *e);
  * files are removed, but never the current one. A file that was moved or deleted is created again.
  *
  * Under pm2-logrotate, rotated files are called PATH.brood.N, so that those of logrotate are left alone. */
-int logwriter_main(const char *path, const struct rotation *rotation);
+int logwriter_main(const char *path, uid_t user, const struct rotation *rotation);
 
 #endif

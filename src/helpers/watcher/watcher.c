@@ -19,7 +19,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/linux/cred.h"
+#include "lib/linux/safepath.h"
 #include "lib/util/clock.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
@@ -27,9 +30,8 @@
 #include "lib/util/str.h"
 
 #define TEXT_MAX 900 /* of a line; each byte may become four, see WATCHER_LINE_MAX */
-#define MASK                                                                                      \
-	(IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_ONLYDIR | IN_DONT_FOLLOW | \
-	    IN_EXCL_UNLINK)
+#define MASK \
+	(IN_CLOSE_WRITE | IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_ONLYDIR | IN_EXCL_UNLINK)
 
 struct watched {
 	int wd;
@@ -42,6 +44,9 @@ struct watcher {
 	int path_fd; /* inotify instance for the directories above the top */
 	const char *top; /* absolute */
 	char *const *patterns;
+	struct safepath rule; /* has the links that led to the working directory */
+	bool has_entered;
+	bool is_refused; /* the top may not be entered, and that has been reported */
 	struct watched *dirs;
 	bool is_full; /* the kernel gives no more watches */
 	char saved[PATH_MAX]; /* the first file of a burst */
@@ -108,11 +113,16 @@ tell_full(struct watcher *w)
 
 /* Returns true if the directory is watched and was not before. */
 static bool
-watch(struct watcher *w, const char *path)
+watch(struct watcher *w, int fd, const char *path)
 {
-	int wd = inotify_add_watch(w->fd, *path ? path : ".", MASK);
 	struct watched *d;
+	char pinned[32];
+	int wd;
 
+	(void)snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d", fd);
+	wd = inotify_add_watch(w->fd, pinned, MASK);
+	if (wd < 0 && errno == ENOENT) /* /proc is not mounted */
+		wd = inotify_add_watch(w->fd, *path ? path : ".", MASK | IN_DONT_FOLLOW);
 	if (wd < 0 && errno == ENOSPC && !w->is_full)
 		tell_full(w);
 	HASH_FIND_INT(w->dirs, &wd, d);
@@ -178,12 +188,18 @@ watch_tree(struct watcher *w, const char *directory, bool is_new)
 {
 	struct dirent *entry;
 	char path[PATH_MAX];
+	struct safepath rule = w->rule;
 	DIR *dir;
+	int fd;
 
 	if ((*directory && !pathmatch_directory(w->patterns, directory)) ||
-	    is_virtual_environment(directory) || !watch(w, directory))
+	    is_virtual_environment(directory))
 		return;
-	dir = opendir(*directory ? directory : ".");
+	fd = safepath_open(
+	    &rule, *directory ? directory : ".", O_RDONLY | O_DIRECTORY | O_NOFOLLOW, NULL);
+	dir = fd >= 0 && watch(w, fd, directory) ? fdopendir(fd) : NULL;
+	if (!dir)
+		fd_close(&fd);
 	while (dir && (entry = readdir(dir))) {
 		if (entry->d_name[0] == '.' || !join(path, directory, entry->d_name))
 			continue;
@@ -214,6 +230,28 @@ watch_ancestors(const struct watcher *w, const char *path)
 	}
 }
 
+/* Makes the top the working directory. Reports any error at the start, and later only a new refusal. */
+static bool
+enter_top(struct watcher *w)
+{
+	struct safepath rule = {.user = w->rule.user, .reader = w->rule.reader};
+	struct err e;
+	int fd = safepath_open(&rule, w->top, O_PATH | O_DIRECTORY, &e), r = fd;
+
+	if (fd >= 0 && fchdir(fd) < 0)
+		r = err_set(&e, -errno, "%s", strerror(errno));
+	fd_close(&fd);
+	if (r >= 0) {
+		w->rule = rule;
+	} else if (!w->has_entered || (r == -EPERM && !w->is_refused)) {
+		(void)err_wrap(&e, r, "%s", w->top);
+		say(WATCHER_WARNING, e.text);
+	}
+	w->has_entered |= r >= 0;
+	w->is_refused = r == -EPERM;
+	return r >= 0;
+}
+
 /* Moves to the directory that the path of the top leads to now. A build may have removed and created it again, or
  * swapped it or a symbolic link above it. */
 static void
@@ -228,7 +266,7 @@ follow_top(struct watcher *w)
 	watch_ancestors(w, real);
 	/* The working directory pins the old inode, so the new one cannot have the same number. */
 	if (stat(".", &here) < 0 || stat(real, &there) < 0 ||
-	    (here.st_dev == there.st_dev && here.st_ino == there.st_ino) || chdir(real) < 0)
+	    (here.st_dev == there.st_dev && here.st_ino == there.st_ino) || !enter_top(w))
 		return;
 	forget_tree(w, "");
 	watch_tree(w, "", true);
@@ -329,10 +367,9 @@ ignore_signals(void)
 		(void)sigaction(ignored[i], &action, NULL);
 }
 
-int
-watcher_main(const char *directory, char *const *patterns)
+static int
+watch_until_end(struct watcher w)
 {
-	struct watcher w = {.patterns = patterns, .top = directory};
 	struct pollfd fds[3] = {
 	    {.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}, {.events = POLLIN}};
 	char text[PATH_MAX + 100];
@@ -340,13 +377,13 @@ watcher_main(const char *directory, char *const *patterns)
 	ignore_signals();
 	w.path_fd = fds[2].fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	w.fd = fds[1].fd = w.path_fd < 0 ? -1 : inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (w.fd < 0 || chdir(directory) < 0) {
-		(void)snprintf(text, sizeof(text), "%s: %s%s", w.fd < 0 ? "inotify" : directory,
-		    strerror(errno),
-		    w.fd < 0 && errno == EMFILE ? " (sysctl fs.inotify.max_user_instances)" : "");
+	if (w.fd < 0) {
+		(void)snprintf(text, sizeof(text), "inotify: %s%s", strerror(errno),
+		    errno == EMFILE ? " (sysctl fs.inotify.max_user_instances)" : "");
 		say(WATCHER_WARNING, text);
-		return 1;
 	}
+	if (w.fd < 0 || !enter_top(&w))
+		return 1;
 	watch_tree(&w, "", false);
 	follow_top(&w);
 	while (fds[0].revents == 0) {
@@ -363,4 +400,17 @@ watcher_main(const char *directory, char *const *patterns)
 	fd_close(&w.fd);
 	fd_close(&w.path_fd);
 	return 0;
+}
+
+int
+watcher_main(const char *directory, char *const *patterns, const char *user, const char *group)
+{
+	struct watcher w = {.patterns = patterns, .top = directory};
+	struct cred_user reader;
+	int code;
+
+	w.rule = safepath_find_reader(user, group, &reader);
+	code = watch_until_end(w);
+	cred_user_free(&reader);
+	return code;
 }

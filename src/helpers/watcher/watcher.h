@@ -17,7 +17,8 @@
 /* Body of the process: watches the files below `directory` that patterns mean (lib/format/pathmatch.h), and
  * writes one line to descriptor 1 for each burst of saves. Symbolic links below it are not followed.
  * `directory` is absolute; if it is replaced, the files in the new one count as saved. Ends with
- * the end of descriptor 0, and returns the exit code. */
-int watcher_main(const char *directory, char *const *patterns);
+ * the end of descriptor 0, and returns the exit code. user and group are the app's settings, or NULL; they
+ * decide which links root follows (lib/linux/safepath.h). */
+int watcher_main(const char *directory, char *const *patterns, const char *user, const char *group);
 
 #endif

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/linux/confine.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -17,17 +18,28 @@
 
 /* Opening must not wait, as for a FIFO. */
 static int
-system_read(void *arg, const char *path, size_t max, struct str *ret)
+open_for_reading(void *path)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY), r = 0;
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+
+	return fd < 0 ? -errno : fd;
+}
+
+/* Switching to a user takes a thread, which a missing file is not worth. */
+static int
+system_read(void *user, const char *path, size_t max, struct str *ret)
+{
+	int fd = user && access(path, F_OK) < 0
+	             ? -errno
+	             : confine_call(user, 0, open_for_reading, (void *)path);
+	int r = 0;
 	size_t before = ret->len;
 	char buf[16384];
 	struct stat st;
 	ssize_t n = 0;
 
-	(void)arg;
 	if (fd < 0)
-		return -errno;
+		return fd;
 	if (fstat(fd, &st) != 0)
 		r = -errno;
 	else if (!S_ISREG(st.st_mode))
@@ -76,3 +88,12 @@ system_real(void *arg, const char *path)
 
 const struct files files_of_system = {
     .read = system_read, .kind = system_kind, .real = system_real};
+
+struct files
+files_of_user(const struct cred_user *user)
+{
+	struct files files = files_of_system;
+
+	files.arg = (void *)user;
+	return files;
+}

@@ -7,6 +7,11 @@
 
 #include "lib/cmdline/appfiles.h"
 
+struct cred_user;
+
 extern const struct files files_of_system;
+
+/* The same, but `read` uses the credentials of user, which must outlive the result. NULL means our own. */
+struct files files_of_user(const struct cred_user *user);
 
 #endif

@@ -178,9 +178,13 @@ void load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 void load_remember_warning(struct load *l, uint64_t hash);
 
 /* file.c. A regular file in one read; *ret_data is terminated. On error e says what and what to
- * do. user: who may own the file besides root, or NULL. ret_dev and ret_ino may be NULL. */
-int file_read(const struct conf_source *src, const char *path, bool check_owner, const char *user,
-    char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e);
+ * do. app: whose environment file it is, or NULL. Its user may own the file, and decides which links root follows.
+ * ret_dev and ret_ino may be NULL. */
+int file_read(const struct conf_source *src, const char *path, bool check_owner,
+    const struct conf_app *app, char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino,
+    struct err *e);
+/* Warns if a user can put another root-owned file in place of this one by changing a link. */
+void file_warn_of_link(struct load *l, const struct source_file *file);
 
 /* reader.c: notes a file, whose places can then be named until the load ends. label: for messages, or
  * NULL = path. parent: whose include it is, or NULL. Returns NULL without memory. */

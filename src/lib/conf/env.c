@@ -195,8 +195,8 @@ load_file(const struct value *v, const char *path, char **ret_path,
 		return 0;
 	if (!file || set_text(ret_path, file->path) < 0)
 		return -ENOMEM;
-	r = file_read(v->load->src, file->path, v->load->src->check_owner,
-	    ((struct conf_app *)v->base)->user, &data, &len, NULL, NULL, &e);
+	r = file_read(v->load->src, file->path, v->load->src->check_owner, v->base, &data, &len,
+	    NULL, NULL, &e);
 	wide = r == 0 ? text_wide_encoding(data, len) : NULL;
 	if (wide)
 		(void)value_error(v, "%s is encoded in %s; save it as UTF-8", file->path, wide);

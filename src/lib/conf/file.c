@@ -11,9 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/linux/cred.h"
+#include "lib/linux/safepath.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/conf/confparts.h"
 
@@ -104,10 +107,11 @@ is_user(const char *user, uid_t uid)
 }
 
 /* A user who can write the file could run code with our rights (X4), unless the file affects only
- * that user's own programs. If that user owns the directory, they must also own the open file;
- * otherwise a link there could lead to a file that only root may read. */
+ * that user's own programs. If that user owns the directory, they must also own the open file,
+ * unless rule has allowed a link to it. */
 static int
-check_trust(const char *path, const struct stat *st, const char *user, struct err *e)
+check_trust(const char *path, const struct stat *st, const char *user,
+    const struct safepath *rule, struct err *e)
 {
 	if (st->st_uid != 0 && st->st_uid != geteuid() && !(user && is_user(user, st->st_uid)))
 		return err_set(e, -EPERM,
@@ -116,24 +120,44 @@ check_trust(const char *path, const struct stat *st, const char *user, struct er
 	if (st->st_mode & 022)
 		return err_set(e, -EPERM, "is writable by others (mode %04o); run chmod go-w %s",
 		    (unsigned)st->st_mode & 07777, path);
-	return check_directory(path, st->st_uid, e);
+	return check_directory(path, rule->links[0].user != 0 ? rule->user : st->st_uid, e);
 }
 
-static int
-open_path(const char *path, int *ret_fd, struct err *e)
+/* A memory file has no name and mode 0777, but only those who have a descriptor can write to it. */
+static bool
+is_passed_without_name(const char *path, const struct stat *st)
 {
+	return st->st_nlink == 0 && (path_to_fd(path) >= 0 || strcmp(path, "/dev/stdin") == 0 ||
+	                                word_begins(path, "/proc/"));
+}
+
+/* Returns a descriptor or a negative errno. */
+static int
+open_path(const struct conf_source *src, const char *path, struct safepath *rule, struct err *e)
+{
+	char *located = src->locate ? src->locate(src->locate_arg, path, rule) : NULL;
 	int number = path_to_fd(path), fd;
 
+	if (src->locate && !located)
+		return -ENOMEM;
 	/* A descriptor is read where it is, with pread(): the same memory file can be read again
 	 * at the next reload, also where /proc is missing. */
-	if (number >= 0)
-		fd = fcntl(number, F_DUPFD_CLOEXEC, 3);
-	else
-		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	if (fd == -1)
-		return err_set(e, -errno, "cannot be read: %s", strerror(errno));
-	*ret_fd = fd;
-	return 0;
+	if (number < 0)
+		fd = safepath_open(rule, located ? located : path, O_RDONLY | O_NONBLOCK | O_NOCTTY, e);
+	else if ((fd = fcntl(number, F_DUPFD_CLOEXEC, 3)) == -1)
+		fd = err_set(e, -errno, "%s", strerror(errno));
+	free(located);
+	return fd < 0 ? err_wrap(e, fd, "cannot be read") : fd;
+}
+
+static void
+add_refusal(struct words *list, const struct conf_app *app, const char *path, const struct err *e)
+{
+	struct str line = {0};
+
+	str_addf(&line, "app %s: %s %s", app->name, path, e->text);
+	words_add(list, str_text(&line));
+	str_free(&line);
 }
 
 static int
@@ -163,25 +187,26 @@ read_whole(int fd, const struct stat *before, char *data, struct err *e)
 }
 
 int
-file_read(const struct conf_source *src, const char *path, bool check_owner, const char *user,
-    char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e)
+file_read(const struct conf_source *src, const char *path, bool check_owner,
+    const struct conf_app *app, char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino,
+    struct err *e)
 {
-	char *located = src->locate ? src->locate(src->locate_arg, path) : NULL;
+	const char *user = app ? app->user : NULL;
+	struct cred_user reader;
+	struct safepath rule = safepath_find_reader(user, app ? app->group : NULL, &reader);
+	int fd = open_path(src, path, &rule, e), r;
 	char *data = NULL;
 	struct stat st;
-	int fd = -1, r;
 
-	if (src->locate && !located)
-		return -ENOMEM;
-	r = open_path(located ? located : path, &fd, e);
-	free(located);
-	if (r)
-		return r;
+	cred_user_free(&reader);
+	if (fd == -EPERM && app && src->refused_links)
+		add_refusal(src->refused_links, app, path, e);
+	if (fd < 0)
+		return fd;
 	r = fstat(fd, &st) == -1 ? err_set(e, -errno, "cannot be read: %s", strerror(errno))
 	                         : check_kind(&st, e);
-	/* A memory file has no name and mode 0777: only who has the descriptor can write it. */
-	if (r == 0 && check_owner && st.st_nlink > 0)
-		r = check_trust(path, &st, user, e);
+	if (r == 0 && check_owner && !is_passed_without_name(path, &st))
+		r = check_trust(path, &st, user, &rule, e);
 	if (r == 0) {
 		data = mem_alloc((size_t)st.st_size + 1);
 		r = data ? read_whole(fd, &st, data, e) : -ENOMEM;
@@ -198,4 +223,21 @@ file_read(const struct conf_source *src, const char *path, bool check_owner, con
 	if (ret_ino)
 		*ret_ino = st.st_ino;
 	return 0;
+}
+
+void
+file_warn_of_link(struct load *l, const struct source_file *file)
+{
+	struct safepath rule = {.user = SAFEPATH_UNKNOWN};
+	int fd = safepath_open(&rule, file->path, O_PATH, NULL);
+	struct str link = {0};
+
+	str_add_escaped(&link, rule.links[0].path, strlen(rule.links[0].path));
+	if (fd == -EPERM)
+		load_warning(l, &(struct place){.file = file},
+		    "another user controls the link %s, and can select a different configuration; "
+		    "use a path that only root can change",
+		    str_text(&link));
+	str_free(&link);
+	fd_close(&fd);
 }

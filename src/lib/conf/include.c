@@ -73,7 +73,8 @@ static void
 include_pattern(struct load *l, const struct raw_entry *entry, const char *pattern)
 {
 	char *full = pattern_beside(entry->at.file->path, pattern);
-	char *located = full && l->src->locate ? l->src->locate(l->src->locate_arg, full) : NULL;
+	char *located =
+	    full && l->src->locate ? l->src->locate(l->src->locate_arg, full, NULL) : NULL;
 	glob_t found = {0};
 	int r = GLOB_NOSPACE;
 

@@ -22,6 +22,8 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/include.c \
 	src/lib/conf/instancefile.c \
 	src/lib/conf/instancefile.h \
+	src/lib/conf/links.c \
+	src/lib/conf/links.h \
 	src/lib/conf/list.c \
 	src/lib/conf/mode.c \
 	src/lib/conf/parse.c \

@@ -614,6 +614,8 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	}
 	if (code)
 		return read_error(l, file, from, code, &e);
+	if (l->src->check_owner && l->src->warnings)
+		file_warn_of_link(l, file);
 	if (!from && l->src->keeps_text && !(l->conf->source = mem_strdup(data)))
 		l->no_memory = true;
 	l->conf->text_hash = fnv_add(l->conf->text_hash ^ FNV_BEGIN, data, len);

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/linux/safepath.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/words.h"
@@ -36,8 +37,9 @@ unixsock_address(const char *path, struct sockaddr_un *ret)
 	return 0;
 }
 
-bool
-unixsock_may_make_directory(const char *path)
+/* Returns true if the directory of path is missing and this process may make it. */
+static bool
+may_make_directory(const char *path)
 {
 	char copy[sizeof(((struct sockaddr_un *)0)->sun_path)], *dir;
 	struct stat st;
@@ -51,35 +53,50 @@ unixsock_may_make_directory(const char *path)
 /* Clients of any user have to reach the socket, whose own mode says who may connect. An error shows when
  * the directory is checked. */
 static void
-make_directory(const char *path)
+make_directory(const char *path, uid_t user)
 {
 	char copy[sizeof(((struct sockaddr_un *)0)->sun_path)];
+	const char *dir = dirname(strcpy(copy, path));
+	struct safepath rule = {.user = user};
+	int parent = safepath_open_parent(&rule, dir, NULL);
 	mode_t old = umask(022);
 
-	memcpy(copy, path, strlen(path) + 1);
-	(void)mkdir(dirname(copy), 0755);
+	if (parent >= 0)
+		(void)safepath_mkdir(
+		    &rule, parent, path_base(dir), (struct safepath_directory){.mode = 0755});
+	fd_close(&parent);
 	(void)umask(old);
 }
 
 /* A directory that everybody may write without the sticky bit lets anybody put another socket in
  * the place of ours. */
-int
-unixsock_check_directory(const char *path, struct err *e)
+static int
+open_directory(const char *path, uid_t user, struct err *e)
 {
 	char copy[sizeof(((struct sockaddr_un *)0)->sun_path)];
-	const char *dir;
+	const char *dir = dirname(strcpy(copy, path));
+	int fd = safepath_open_parent(&(struct safepath){.user = user}, path, e);
 	struct stat st;
 
-	memcpy(copy, path, strlen(path) + 1);
-	dir = dirname(copy);
-	if (stat(dir, &st) < 0) {
-		int error = errno;
+	if (fd == -EPERM)
+		return fd;
+	if (fd < 0)
+		return err_set(e, fd, "%s: %s%s", dir, strerror(-fd),
+		    fd == -EMFILE || fd == -ENFILE ? "" : ": make the directory first");
+	if (fstat(fd, &st) == 0 && (st.st_mode & (S_IWOTH | S_ISVTX)) != S_IWOTH)
+		return fd;
+	fd_close(&fd);
+	return err_set(e, -EPERM, "%s: the directory is world-writable; fix it with chmod o-w", dir);
+}
 
-		return err_set(e, -error, "%s: %s: make the directory first", dir, strerror(error));
-	}
-	if ((st.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH)
-		return err_set(
-		    e, -EPERM, "%s: the directory is world-writable; fix it with chmod o-w", dir);
+int
+unixsock_check_directory(const char *path, uid_t user, struct err *e)
+{
+	int fd = open_directory(path, user, e);
+
+	if (fd < 0)
+		return fd == -ENOENT && may_make_directory(path) ? 0 : fd;
+	fd_close(&fd);
 	return 0;
 }
 
@@ -118,26 +135,24 @@ unixsock_connect(const char *path)
 	return r;
 }
 
-/* Stores a path to the same file that leads through a descriptor of its directory, and returns that
- * descriptor or -1. An app may own the directory's parent, and put a link in its place at any time. */
-static int
-pin_directory(const char *path, struct sockaddr_un *ret)
+/* There is no connectat(), so this goes through /proc. */
+static bool
+is_live_in(int dir, const struct unixsock_spec *spec)
 {
-	char copy[sizeof(ret->sun_path)], pinned[sizeof(ret->sun_path) + 32];
-	int dir = open(dirname(memcpy(copy, path, strlen(path) + 1)), O_PATH | O_CLOEXEC);
+	char pinned[sizeof(((struct sockaddr_un *)0)->sun_path)];
+	int len = snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(spec->path));
+	bool can_pin = len < (int)sizeof(pinned) && access("/proc/self/fd", F_OK) == 0;
 
-	(void)snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(path));
-	if (dir < 0 || access("/proc/self/fd", F_OK) < 0 || unixsock_address(pinned, ret) < 0)
-		(void)unixsock_address(path, ret);
-	return dir;
+	return unixsock_is_live(can_pin ? pinned : spec->path, spec->type & (SOCK_STREAM | SOCK_DGRAM));
 }
 
 static int
-remove_stale(const struct unixsock_spec *spec, const char *file, struct err *e)
+remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 {
+	const char *name = path_base(spec->path);
 	struct stat st;
 
-	if (lstat(file, &st) < 0)
+	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) < 0)
 		return errno == ENOENT ? 0
 		                       : err_set(e, -errno, "%s: %s", spec->path, strerror(errno));
 	if (!S_ISSOCK(st.st_mode))
@@ -150,11 +165,11 @@ remove_stale(const struct unixsock_spec *spec, const char *file, struct err *e)
 		return err_set(e, -EPERM,
 		    "%s: a socket owned by uid %u already exists; remove it or choose another path",
 		    spec->path, (unsigned)st.st_uid);
-	if (spec->test_live && unixsock_is_live(file, spec->type & (SOCK_STREAM | SOCK_DGRAM)))
+	if (spec->test_live && is_live_in(dir, spec))
 		return err_set(e, -EADDRINUSE,
 		    "%s: another process is listening on it; stop it or choose another path",
 		    spec->path);
-	if (unlink(file) < 0 && errno != ENOENT)
+	if (unlinkat(dir, name, 0) < 0 && errno != ENOENT)
 		return err_set(
 		    e, -errno, "%s: cannot remove the old socket: %s", spec->path, strerror(errno));
 	return 0;
@@ -226,12 +241,28 @@ unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void 
 	return n;
 }
 
-/* bind() needs the plain path, which becomes the socket's name. All else uses the pinned one. */
+/* The directory's owner may have put a root-owned file in place of the new socket. */
 static int
-bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, const char *pinned,
-    struct err *e)
+set_owner(const struct unixsock_spec *spec, int dir)
 {
-	int fd, error = remove_stale(spec, pinned, e);
+	int fd = openat(dir, path_base(spec->path), O_PATH | O_NOFOLLOW | O_CLOEXEC), r;
+	struct stat st;
+
+	if (fd < 0)
+		return -errno;
+	if (fstat(fd, &st) < 0 || !S_ISSOCK(st.st_mode))
+		r = -ENOTSOCK;
+	else
+		r = fchownat(fd, "", spec->uid, spec->gid, AT_EMPTY_PATH) < 0 ? -errno : 0;
+	fd_close(&fd);
+	return r;
+}
+
+/* bind() needs the plain path, which becomes the socket's name. All else uses dir. */
+static int
+bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, int dir, struct err *e)
+{
+	int fd, error = remove_stale(spec, dir, e);
 
 	if (error < 0)
 		return error;
@@ -244,9 +275,8 @@ bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, c
 		return err_set(e, error, "%s: %s", spec->path, strerror(-error));
 	}
 	if ((spec->uid != (uid_t)-1 || spec->gid != (gid_t)-1) &&
-	    lchown(pinned, spec->uid, spec->gid) < 0) {
-		error = -errno;
-		(void)unlink(pinned);
+	    (error = set_owner(spec, dir)) < 0) {
+		(void)unlinkat(dir, path_base(spec->path), 0);
 		fd_close(&fd);
 		if (error == -EPERM && spec->group && (spec->uid == (uid_t)-1 || spec->uid == geteuid()))
 			return err_set(e, error, "%s: cannot set the socket's group to %s: add the "
@@ -262,20 +292,21 @@ bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, c
 int
 unixsock_bind(const struct unixsock_spec *spec, struct err *e)
 {
-	struct sockaddr_un address, pinned;
+	struct sockaddr_un address;
 	int dir, r = unixsock_address(spec->path, &address);
 
 	if (r < 0)
 		return err_set(e, r, "%s: a socket path is limited to %zu bytes%s%s", spec->path,
 		    sizeof(address.sun_path) - 1, spec->long_hint ? ": " : "",
 		    spec->long_hint ? spec->long_hint : "");
-	if (spec->make_directory && unixsock_may_make_directory(spec->path))
-		make_directory(spec->path);
-	r = unixsock_check_directory(spec->path, e);
-	if (r < 0)
-		return r;
-	dir = pin_directory(spec->path, &pinned);
-	r = bind_file(spec, &address, pinned.sun_path, e);
+	if (spec->make_directory && may_make_directory(spec->path))
+		make_directory(spec->path, spec->user);
+	dir = open_directory(spec->path, spec->user, e);
+	if (dir < 0)
+		return dir;
+	r = bind_file(spec, &address, dir, e);
+	if (r >= 0 && spec->ret_file)
+		(void)fstatat(dir, path_base(spec->path), spec->ret_file, AT_SYMLINK_NOFOLLOW);
 	fd_close(&dir);
 	return r;
 }

@@ -11,6 +11,7 @@
 #include <sys/un.h>
 
 struct err;
+struct stat;
 
 struct unixsock_spec {
 	const char *path;
@@ -22,15 +23,15 @@ struct unixsock_spec {
 	bool test_live;			/* connect to a file that is there before calling it stale */
 	bool make_directory; /* make the last directory of path, mode 0755, if it is missing */
 	const char *long_hint;		/* remedy for a path of over 107 bytes */
+	uid_t user; /* for following path; see safepath.h */
+	struct stat *ret_file; /* if not NULL, gets the new file; unchanged if that is gone already */
 };
 
 /* 0 and *ret filled, or -ENAMETOOLONG. Every path here is absolute or relative, never abstract. */
 int unixsock_address(const char *path, struct sockaddr_un *ret);
-/* Checks that the directory of path allows a socket there. The caller has checked path with
+/* Checks that the directory of path allows a socket there, or can be made. The caller has checked path with
  * unixsock_address(). Returns 0, or a negative errno with a text. */
-int unixsock_check_directory(const char *path, struct err *e);
-/* Returns true if the directory of path is missing and this process may make it. */
-bool unixsock_may_make_directory(const char *path);
+int unixsock_check_directory(const char *path, uid_t user, struct err *e);
 /* Returns true if a process holds the socket at path, or if that cannot be told. type is SOCK_STREAM
  * or SOCK_DGRAM. */
 bool unixsock_is_live(const char *path, int type);

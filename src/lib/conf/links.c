@@ -1,0 +1,51 @@
+/*
+ * links: finds out ahead of time whether root would refuse one of an app's paths (lib/linux/safepath.h). This only
+ * serves the message. Each path is judged again when it is opened.
+ */
+#include "lib/conf/links.h"
+
+#include <errno.h>
+
+#include "lib/conf/conf.h"
+#include "lib/linux/safepath.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+
+static int
+check_parent(const struct conf_app *app, const char *key, const char *path, struct err *e)
+{
+	struct safepath rule = {.user = safepath_find_user(app->user)};
+	struct err why;
+	int fd = rule.user == 0 ? -ENOENT : safepath_open_parent(&rule, path, &why);
+
+	if (fd == -EPERM)
+		return err_set(e, fd, "%s: %s", key, why.text);
+	fd_close(&fd);
+	return 0;
+}
+
+int
+conf_check_links(const struct conf_app *app, bool with_sockets, struct err *e)
+{
+	int r = 0;
+
+	for (int i = CONF_OUT; i <= CONF_ERR && r == 0; i++) {
+		struct conf_log log = conf_app_log(app, i);
+
+		if (log.kind == LOG_TO_FILE)
+			r = check_parent(app, log.key, log.path, e);
+	}
+	for (size_t i = 0; with_sockets && i < app->listen_len && r == 0; i++)
+		if (app->listen[i].kind == LISTEN_UNIX && app->listen[i].path[0] != '@')
+			r = check_parent(app, "listen", app->listen[i].path, e);
+	return r;
+}
+
+uid_t
+conf_master_log_user(const struct conf *conf)
+{
+	for (size_t i = 0; conf->master.log == LOG_TO_FILE && i < conf->apps_len; i++)
+		if (safepath_find_user(conf->apps[i]->user) != 0)
+			return SAFEPATH_UNKNOWN;
+	return 0;
+}
