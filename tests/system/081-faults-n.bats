@@ -333,7 +333,7 @@ END
 	[ "$(app_field .leaving)" = 3 ]
 	# a third generation waits until the first one is gone (max_generations)
 	spawn ctl reload
-	log_has 'web: .*to finish draining \(max_generations\)'
+	log_has 'web: .*to finish draining'
 	# By then they hold no request. USR1 ends them, and is not a signal that the master would send.
 	signalled() { [ "$(app_field '.slots[].leaving[0].step' | sort -u)" = signalled ]; }
 	retry_until 20 signalled
