@@ -87,6 +87,7 @@ live_with_draining_workers(struct sim *s)
 	enum conf_ready ready = gates[rnd(s, 3)];
 	struct core_target first;
 	struct event start = {.kind = EVENT_CONFIGURE, .configure = {.targets = &first, .len = 1}};
+	struct event stop = {.kind = EVENT_STOP, .app = s->names[0]};
 
 	s->calm = s->is_quiet = s->steered[0] = s->drains_slowly = true;
 	s->apps = 1;
@@ -105,6 +106,7 @@ live_with_draining_workers(struct sim *s)
 		watch_release(s, l);
 	}
 	/* The shutdown that ends every run allows only for short timeouts. */
-	step(s, &(struct event){.kind = EVENT_STOP, .app = s->names[0], .request = next_request(s)});
+	stop.request = next_request(s);
+	step(s, &stop);
 	run_until(s, s->now + STOP_TIMEOUT_MS * MS * 2);
 }

@@ -271,7 +271,8 @@ pair_is_rival(const struct worker *x, const struct worker *w)
 {
 	enum leave_step stops_at = closes_servers(x) ? LEAVE_ASKED : LEAVE_KILLED;
 
-	return has_socket(x, worker_home(w), w->seat) && x->step != LEAVE_NONE && x->step < stops_at;
+	return has_socket(x, worker_home(w), w->seat) && x->step != LEAVE_NONE &&
+	       x->step < stops_at;
 }
 
 bool
