@@ -105,6 +105,28 @@ END
 	done
 }
 
+@test "the page names a refused release, calls a job running, and explains its short history" {
+	need chromium node
+	mkdir -p releases/{1,2} pictures
+	echo 'echo >&9; exec sleep 1000' > releases/1/app.sh
+	echo 'exit 1' > releases/2/app.sh
+	ln -s releases/1 current
+	write_conf < <(printf '%s\n' '[app:a]' 'command = bash app.sh' 'directory = current' 'workers = 1' \
+		'ready = fd:9' '[app:job]' 'command = sleep 1000' 'schedule = @yearly' '[http]' "listen = 127.0.0.1:$HTTP")
+	start_master
+	ctl run-now job
+	ln -sfn releases/2 current
+	run -1 ctl deploy a
+	retry_until 20 answers "$HTTP"
+	SIZES=desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" \
+		pictures "$T/profile" > "$T/seen"
+	stop_master
+	retry_until 60 nothing_left
+	[[ $(seen '.views[0].text') == *"Refused release 2: a.0: exit 1"* ]]
+	[[ $(seen '.views[0].text') == *"keep_history = yes"* ]]
+	[[ $(seen '.views[0].summaries[1]') == "job running"* ]]
+}
+
 page_has() {
 	get /page.json "$HTTP" | json_holds "$1" > /dev/null
 }
