@@ -103,14 +103,14 @@ database_comes_first() {
 	database_comes_first
 }
 
-@test "it does so if every client was accepted" {
+@test "a hung database comes first if every client was accepted" {
 	start_shop "127.0.0.1:$PORT" 3
 	touch hung
 	visit 2 /query
 	database_comes_first
 }
 
-@test "it does so if the clients have given up" {
+@test "a hung database comes first if the clients have given up" {
 	start_shop "127.0.0.1:$PORT" 1
 	touch hung
 	visit 4 /query -m 3
@@ -128,7 +128,7 @@ database_comes_first() {
 	stop_master
 }
 
-@test "it comes first for an app on a UNIX socket" {
+@test "a hung database comes first for an app on a UNIX socket" {
 	start_shop "unix:$T/shop.sock" 1
 	touch hung
 	visit 4 /query --unix-socket "$T/shop.sock"

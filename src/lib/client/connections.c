@@ -231,7 +231,7 @@ keep_longest(json_t *o, const char *key, json_int_t ms)
 }
 
 static void
-count_client(json_t *clients, const struct port_socket *s)
+count_client(void *clients, const struct port_socket *s)
 {
 	if (!s->is_established || s->is_from_master)
 		return;
@@ -245,10 +245,11 @@ count_client(json_t *clients, const struct port_socket *s)
 	}
 }
 
-json_t *
-connections_count_clients(const json_t *app, const struct port_sockets *all)
+void
+connections_visit_clients(const json_t *app, const struct port_sockets *all,
+    void (*fn)(void *arg, const struct port_socket *s), void *arg)
 {
-	json_t *clients = json_object(), *l;
+	const json_t *l;
 	struct port_address at;
 	size_t i;
 
@@ -257,8 +258,16 @@ connections_count_clients(const json_t *app, const struct port_sockets *all)
 		if (!portstats_parse(text_of(l, "address"), (uint16_t)number_of(l, "port"), &at))
 			continue;
 		for (const struct port_socket *s = NULL; (s = portstats_next(all, &at, s));)
-			count_client(clients, s);
+			fn(arg, s);
 	}
+}
+
+json_t *
+connections_count_clients(const json_t *app, const struct port_sockets *all)
+{
+	json_t *clients = json_object();
+
+	connections_visit_clients(app, all, count_client, clients);
 	if (number_of(clients, "queued_ms") >= WAIT_MIN_MS || number_of(clients, "unanswered") > 0)
 		return clients;
 	json_decref(clients);

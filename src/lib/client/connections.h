@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 struct instance;
+struct port_socket;
 struct port_sockets;
 
 /* Counts connections from one call of connections_add() to the next. Starts zeroed. */
@@ -27,6 +28,9 @@ void connection_meter_done(struct connection_meter *meter);
 
 /* These functions take an app's status; usage_is_visible() must be true for its master.
  * See FINDINGS in brood(1) for the results. */
+/* Calls fn for each socket at the app's TCP addresses, in any state. */
+void connections_visit_clients(const json_t *app, const struct port_sockets *all,
+    void (*fn)(void *arg, const struct port_socket *s), void *arg);
 /* Returns a new "clients" object, or NULL if no client has been waiting for a second. */
 json_t *connections_count_clients(const json_t *app, const struct port_sockets *all);
 /* Returns a new "unix_clients" object, or NULL if no client is waiting to be accepted. The kernel does not

@@ -82,8 +82,9 @@ silentpeer_choose(json_t *peers, const struct client_waits *waits, json_int_t wo
 }
 
 static void
-add_client(struct client_waits *waits, const struct port_socket *s)
+add_client(void *arg, const struct port_socket *s)
 {
+	struct client_waits *waits = arg;
 	bool is_queued = s->inode == 0;
 	uint32_t ms = is_queued ? s->sent_ms : s->received_ms;
 
@@ -100,18 +101,10 @@ add_client(struct client_waits *waits, const struct port_socket *s)
 static struct client_waits
 measure_waits(const json_t *app, const struct port_sockets *all)
 {
-	json_t *local = connections_count_unix(app), *l;
+	json_t *local = connections_count_unix(app);
 	struct client_waits waits = {0};
-	struct port_address at;
-	size_t i;
 
-	json_array_foreach(json_object_get(app, "listeners"), i, l)
-	{
-		if (!portstats_parse(text_of(l, "address"), (uint16_t)number_of(l, "port"), &at))
-			continue;
-		for (const struct port_socket *s = NULL; (s = portstats_next(all, &at, s));)
-			add_client(&waits, s);
-	}
+	connections_visit_clients(app, all, add_client, &waits);
 	/* The clients of a UNIX socket have no age, and one of them may be a health check. */
 	if (number_of(local, "queued") > 1) {
 		waits.has_queue = true;
