@@ -39,6 +39,8 @@ setup() {
 	ln -s /bin/true bin/bundle
 	ln -s app project/current
 	install -m 600 /dev/null project/production.env
-	PATH=$PWD/bin:$PATH run -0 brood check -c project/brood.conf
+	PATH=$PWD/bin:$PATH
+	cd project
+	run -0 brood check
 	[[ $output != *warn* ]]
 }
