@@ -171,7 +171,7 @@ queue() {
 	queue && program a
 	spawn brood run "$F"
 	retry_until 30 states_are {a,q:q-0,q:q-1}' RUNNING'
-	gives 0 'restart all' {a,q:q-0,q:q-1}': '{stopped,started}
+	gives 0 'restart all' {a,q:q-0,q:q-1}': stopped' {a,q:q-0,q:q-1}': started'
 	gives 0 'stop a' 'a: stopped'
 	gives 1 'remove a'
 	run -1 brood supervisorctl update

@@ -20,14 +20,15 @@
 #include "lib/client/member.h"
 
 typedef bool (*process_test_fn)(const struct supctl_process *p);
+/* Gets each process that the operand `word` names, with its earlier state. */
+typedef void (*report_fn)(
+    struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed);
 
 struct control {
 	/* Runs in a child process, for an app with selected processes. Returns brood's exit code. */
 	fanout_job_fn job;
 	process_test_fn needs_job; /* NULL: every selected process does */
-	/* Gets each process that the operand names, with its earlier state. */
-	void (*report)(
-	    struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed);
+	report_fn reports[3]; /* NULL-terminated */
 	bool starts;
 };
 
@@ -208,11 +209,10 @@ report_stop(struct supctl *c, const struct supctl_process *p, const char *word, 
 
 /* After a failed reload, the old process may still be running. */
 static void
-report_restart(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
+report_replaced(struct supctl *c, const struct supctl_process *p, const char *word, bool has_failed)
 {
 	if (!has_failed || is_down(p))
 		report_stop(c, p, word, false);
-	report_start(c, p, word, has_failed);
 }
 
 static void
@@ -229,25 +229,25 @@ report_signal(struct supctl *c, const struct supctl_process *p, const char *word
 
 /* --- the commands --------------------------------------------------------------------------- */
 
-static const struct control starting = {start_job, is_down, report_start, true};
-static const struct control stopping = {stop_job, needs_stop, report_stop, false};
-static const struct control restarting = {start_job, NULL, report_restart, true};
-static const struct control signaling = {signal_job, supctl_is_running, report_signal, false};
+static const struct control starting = {start_job, is_down, {report_start}, true};
+static const struct control stopping = {stop_job, needs_stop, {report_stop}, false};
+static const struct control restarting = {start_job, NULL, {report_replaced, report_start}, true};
+static const struct control signaling = {signal_job, supctl_is_running, {report_signal}, false};
 
 static void
-report_jobs(struct supctl *c, const struct control *how, const char *word, const struct saved *job)
+report_jobs(struct supctl *c, report_fn report, const char *word, const struct saved *job)
 {
 	for (const struct supctl_program *program = c->programs; program < c->programs + c->len;
 	     program++) {
 		for (const struct supctl_process *p = program->processes;
 		     p < program->processes + program->len; p++)
 			if (supctl_matches(p, word))
-				how->report(c, p, word, p->is_selected && !job->has_succeeded);
+				report(c, p, word, p->is_selected && !job->has_succeeded);
 		job += job->program == program;
 	}
 }
 
-/* word: the operand that made the selection, or NULL for no report. Returns true on success. */
+/* word: the operand that made the selection, for the reports. Returns true on success. */
 static bool
 control_selected(struct supctl *c, const struct control *how, const char *word)
 {
@@ -269,8 +269,8 @@ control_selected(struct supctl *c, const struct control *how, const char *word)
 	}
 	cli.verb = verb_find("restart"); /* its target needs no master */
 	is_done = supctl_succeeds(c, fanout_run(&cli, &jobs, how->job, in_turn));
-	if (word)
-		report_jobs(c, how, word, jobs.items);
+	for (const report_fn *report = how->reports; *report; report++)
+		report_jobs(c, *report, word, jobs.items);
 	free(jobs.items);
 	return is_done;
 }
