@@ -314,6 +314,20 @@ is_watched() {
 	is_untouched
 }
 
+@test "root's links on a read-only mount are followed, as in a ConfigMap" {
+	local start=(brood start -a web -n 1 -l none --set ready=delay:10ms --set "user=$APP"
+		--set "dotenv=$T/volume/env" -- sleep 1000)
+
+	unshare -m true || skip "no mount namespaces"
+	mkdir -m 777 volume
+	install -D -m 400 private/marker volume/..1/env
+	ln -s ..1 volume/..data
+	ln -s ..data/env volume/env
+	run_failing "${start[@]}"
+	[[ $output == *"refusing to follow the link $T/volume/env"* ]]
+	unshare -m sh -c 'mount --bind -o ro volume volume && exec "$@"' sh "${start[@]}"
+}
+
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {
 	local end flushed=0 refused=0
 

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -107,6 +108,15 @@ others_may_write(const struct stat *st)
 	return (st->st_mode & S_IWOTH) || ((st->st_mode & S_IWGRP) && st->st_gid != 0);
 }
 
+/* Kubernetes mounts a ConfigMap read-only, but with mode 0777. */
+static bool
+is_read_only(int fd)
+{
+	struct statvfs fs;
+
+	return fstatvfs(fd, &fs) == 0 && (fs.f_flag & ST_RDONLY);
+}
+
 /* Records who controls the place that has been reached. */
 static void
 note_link(const struct walk *w)
@@ -114,7 +124,7 @@ note_link(const struct walk *w)
 	note_user(w, w->st.st_uid);
 	note_user(w, w->parent_st.st_uid);
 	if (w->st.st_uid == 0 && w->parent_st.st_uid == 0 &&
-	    (others_may_write(&w->parent_st) || others_may_write(&w->st)))
+	    (others_may_write(&w->parent_st) || others_may_write(&w->st)) && !is_read_only(w->fd))
 		note_user(w, SAFEPATH_UNKNOWN);
 }
 
