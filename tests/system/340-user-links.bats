@@ -328,6 +328,24 @@ is_watched() {
 	unshare -m sh -c 'mount --bind -o ro volume volume && exec "$@"' sh "${start[@]}"
 }
 
+# Sets WRITER if the log has exactly one writer.
+has_one_writer() {
+	WRITER=$(pgrep -f "log writer $T/shared.log") && [[ $WRITER != *$'\n'* ]]
+}
+
+@test "a reload keeps the writer of a log that the master and an app share" {
+	local before
+
+	printf '%s\n' '[master]' "log = file:$T/shared.log" > brood.conf
+	add_app web true "log = file:$T/shared.log"
+	brood deploy
+	retry_until 20 has_one_writer
+	before=$WRITER
+	brood reload
+	retry_until 20 has_one_writer
+	[ "$WRITER" = "$before" ]
+}
+
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {
 	local end flushed=0 refused=0
 
