@@ -346,6 +346,31 @@ has_one_writer() {
 	[ "$WRITER" = "$before" ]
 }
 
+@test "a health check does not follow a link to a root-only socket" {
+	need python3
+	cat > server.py <<- 'END'
+		import socket, sys
+		if sys.argv[2:]:
+		    server = socket.create_server(sys.argv[2], family=socket.AF_UNIX)
+		else:
+		    server = socket.socket(fileno=3)
+		server.setblocking(True)
+		while True:
+		    with server.accept()[0] as client, open(sys.argv[1], "ab", 0) as requests:
+		        if requests.write(client.recv(999)):
+		            client.send(b"HTTP/1.0 %d X\r\n\r\n" % (500 if sys.argv[2:] else 200))
+	END
+	spawn python3 server.py private/requests private/s
+	retry_until 20 test -S private/s
+	add_app web 'exec python3 server.py app/requests' "listen = unix:$T/app/s" "probe = http:/" \
+		"probe_interval = 300ms"
+	brood deploy
+	retry_until 20 test -e app/requests
+	make_link $APP "$T/private/s" app/s
+	retry_until 20 events_have "cannot be recreated"
+	[ ! -e private/requests ]
+}
+
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {
 	local end flushed=0 refused=0
 

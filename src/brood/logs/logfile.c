@@ -22,11 +22,9 @@
 #include "lib/linux/safepath.h"
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
-#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/client/interrupt.h"
-#include "lib/util/words.h"
 #include "brood/logs/logline.h"
 
 #define WINDOW_FIRST 65536
@@ -234,30 +232,12 @@ take_part(struct logfile *f, int fd, bool is_compressed)
 	return 0;
 }
 
-/* A log belongs to root even in a user's directory, so the directory is judged. A link is judged by its target. */
-static int
-open_part(const char *path, uid_t user, struct err *e)
-{
-	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
-	struct safepath rule = {.user = user};
-	int dir = safepath_open_parent(&rule, path, e), fd;
-
-	if (dir < 0)
-		return dir;
-	fd = openat(dir, path_base(path), flags | O_NOFOLLOW);
-	fd_close(&dir);
-	if (fd >= 0)
-		return fd;
-	if (errno == ELOOP)
-		return safepath_open(&rule, path, flags, e);
-	return err_set(e, -errno, "%s", strerror(errno));
-}
-
 /* Opens a part. Returns as take_part(). */
 static int
 add_part(struct logfile *f, const char *name, bool is_compressed, struct err *e)
 {
-	int fd = open_part(name, f->user, e);
+	struct safepath rule = {.user = f->user};
+	int fd = safepath_open_entry(&rule, name, O_RDONLY | O_NONBLOCK | O_NOCTTY, e);
 	int r = fd < 0 ? fd : take_part(f, fd, is_compressed);
 
 	if (r < 0)

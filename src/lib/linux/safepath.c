@@ -385,6 +385,25 @@ safepath_open_parent(struct safepath *p, const char *path, struct err *e)
 	return open_guarded(p, dir, O_PATH | O_DIRECTORY, name, e);
 }
 
+int
+safepath_open_entry(struct safepath *p, const char *path, int flags, struct err *e)
+{
+	int dir = safepath_open_parent(p, path, e), fd;
+	struct stat st;
+
+	if (dir < 0)
+		return dir;
+	fd = openat(dir, path_base(path), flags | O_NOFOLLOW | O_CLOEXEC);
+	fd_close(&dir);
+	if (fd < 0 && errno != ELOOP)
+		return err_set(e, -errno, "%s", strerror(errno));
+	/* O_PATH opens the link itself. */
+	if (fd >= 0 && fstat(fd, &st) == 0 && !S_ISLNK(st.st_mode))
+		return fd;
+	fd_close(&fd);
+	return safepath_open(p, path, flags, e);
+}
+
 void
 safepath_add_link(struct safepath *p, const char *path)
 {

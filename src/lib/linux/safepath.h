@@ -51,6 +51,9 @@ struct safepath safepath_find_reader(
 int safepath_open(struct safepath *p, const char *path, int flags, struct err *e);
 /* The same for the directory that contains path, with O_PATH. */
 int safepath_open_parent(struct safepath *p, const char *path, struct err *e);
+/* Like safepath_open(), for a log or a socket, which may belong to root even in a user's directory. The directory is
+ * judged instead of the file. If the file is a link, its target is judged too. */
+int safepath_open_entry(struct safepath *p, const char *path, int flags, struct err *e);
 /* Counts path as a link in later calls, whatever it is now. Call this for a file that names the next path, or for a
  * link that has been resolved already. */
 void safepath_add_link(struct safepath *p, const char *path);
