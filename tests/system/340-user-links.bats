@@ -371,6 +371,23 @@ has_one_writer() {
 	[ ! -e private/requests ]
 }
 
+@test "a relative log works in root's release behind a user's link" {
+	mkdir app/release
+	make_link $APP release app/current
+	cd app/current
+	add_app admin 'echo hello' "log = file:admin.log"
+	sed -i /^user/d brood.conf
+	add_app web 'echo hello' "log = file:web.log"
+	brood deploy
+	retry_until 20 grep -q hello admin.log
+	retry_until 20 grep -q hello web.log
+	brood shutdown
+	brood flush admin
+	[ ! -s admin.log ]
+	run_failing brood flush web
+	[[ $output == *"use the real path $T/app/release/web.log"* ]]
+}
+
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {
 	local end flushed=0 refused=0
 

@@ -4,6 +4,8 @@
 #include "brood/logs/logplace.h"
 
 #include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -78,10 +80,14 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 	const char *const streams[CONF_OUTPUTS] = {app->log_err_set ? "out" : NULL, "err", "copy"};
 	struct conf_log log = conf_app_log(app, output);
 	json_int_t uid = log.kind == LOG_TO_FILE ? safepath_find_user(app->user) : 0;
+	bool is_root_app = uid == 0 && geteuid() == 0;
 	struct str path = {0};
+	char real[PATH_MAX];
 
+	/* For root's app, only the links that the setting itself names are judged. */
 	if (log.kind == LOG_TO_FILE && *log.path != '/' && s->directory)
-		str_addf(&path, "%s/", s->directory);
+		str_addf(&path, "%s/",
+		    is_root_app && realpath(s->directory, real) ? real : s->directory);
 	if (log.kind == LOG_TO_FILE || (log.kind == LOG_TO_INHERIT && own))
 		str_add(&path, log.kind == LOG_TO_FILE ? log.path : own);
 	if (path.len > 0 && !str_failed(&path))
