@@ -111,6 +111,11 @@ tests_fuzz_fuzz_pm2args_SOURCES = tests/fuzz/fuzz_pm2args.c $(fuzz_driver)
 tests_fuzz_fuzz_pm2args_LDADD = $(CLI_LIBS)
 tests_fuzz_fuzz_pm2args_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_ctlargs
+tests_fuzz_fuzz_ctlargs_SOURCES = tests/fuzz/fuzz_ctlargs.c $(fuzz_driver)
+tests_fuzz_fuzz_ctlargs_LDADD = $(CLI_LIBS)
+tests_fuzz_fuzz_ctlargs_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_import
 tests_fuzz_fuzz_import_SOURCES = tests/fuzz/fuzz_import.c $(fuzz_driver)
 tests_fuzz_fuzz_import_LDADD = $(IMPORT_LIBS) $(CONF_LIBS) $(JANSSON_LIBS)

@@ -1,9 +1,8 @@
 /*
- * ctlverb: supervisorctl's options, the table of its commands, and its output.
+ * ctlverb: the table of supervisorctl's commands, and its output.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,9 +10,9 @@
 #include "brood/commands.h"
 #include "brood/start/session.h"
 #include "brood/supervisorctl/call.h"
+#include "brood/supervisorctl/ctlargs.h"
+#include "lib/util/err.h"
 #include "lib/util/mem.h"
-
-#define BLANKS " \t\r\n"
 
 static const struct supctl_command {
 	const char *name;
@@ -41,12 +40,6 @@ static const struct supctl_command {
     {"version", .instead = "version"},
 };
 
-struct supctl_args {
-	const char *file; /* of -c, or NULL */
-	bool wants_help, wants_shell;
-	struct words words; /* the command and its operands */
-};
-
 void
 supctl_report(struct supctl *c, enum supctl_exit code, const char *fmt, ...)
 {
@@ -71,61 +64,6 @@ supctl_succeeds(struct supctl *c, int cli_code)
 	if (cli_code != CLI_OK)
 		c->code = SUPCTL_FAILED;
 	return cli_code == CLI_OK;
-}
-
-/* argv begins with the program's name. Returns the exit code, and leaves optind at the command. */
-static int
-parse_options(const struct cli *cli, const struct words *argv, struct supctl_args *args)
-{
-	static const struct option options[] = {{"configuration", required_argument, NULL, 'c'},
-	    {"help", no_argument, NULL, 'h'}, {"interactive", no_argument, NULL, 'i'},
-	    {"serverurl", required_argument, NULL, 's'}, {"username", required_argument, NULL, 'u'},
-	    {"password", required_argument, NULL, 'p'}, {"history-file", no_argument, NULL, 'r'},
-	    {0}};
-	int letter;
-
-	opterr = 0;
-	while ((letter = getopt_long(
-	            (int)argv->len, argv->items, "+:c:his:u:p:r", options, NULL)) != -1) {
-		switch (letter) {
-		case 'c':
-			args->file = optarg;
-			break;
-		case 'h':
-			args->wants_help = true;
-			break;
-		case 'i':
-		case 'r':
-			args->wants_shell = true;
-			break;
-		case 'u':
-		case 'p':
-			cli_hint(cli, "(-%c has no effect: brood identifies you by your user ID)",
-			    letter);
-			break;
-		case 's':
-			return cli_fail(cli, SUPCTL_USAGE,
-			    "there is no server for -s; run `brood supervisorctl -c FILE` on the programs' machine");
-		case ':':
-			return cli_fail(
-			    cli, SUPCTL_USAGE, "%s requires a value", argv->items[optind - 1]);
-		default:
-			return cli_fail(cli, SUPCTL_USAGE,
-			    "unknown option %s; see `brood help supervisorctl`",
-			    optopt ? (const char[]){'-', (char)optopt, '\0'}
-			           : argv->items[optind - 1]);
-		}
-	}
-	return SUPCTL_OK;
-}
-
-/* supervisorctl splits its arguments again. Ansible relies on that, and passes "signal HUP" as one. */
-static void
-split_arguments(char *const *argv, struct words *out)
-{
-	for (; *argv; argv++)
-		for (const char *at = *argv; *(at += strspn(at, BLANKS)); at += strcspn(at, BLANKS))
-			words_add_n(out, at, strcspn(at, BLANKS));
 }
 
 static void
@@ -181,25 +119,21 @@ run_supervisorctl(const struct cli *cli, const struct supctl_args *args)
 int
 cmd_supervisorctl(const struct cli *cli, struct target *t)
 {
-	struct supctl_args args = {0};
-	struct words argv = {0};
-	int code;
+	struct supctl_args args;
+	struct err e = {0};
+	int r, code;
 
 	(void)t;
 	if (cli->json || cli->instance_name)
 		return cli_fail(cli, CLI_USAGE,
 		    "--json and --instance do not apply to supervisorctl; try `brood ls --json`");
-	words_add(&argv, cli->verb->name);
-	for (size_t i = 0; i < cli->args_len; i++)
-		words_add(&argv, cli->args[i]);
-	code = argv.failed ? SUPCTL_FAILED : parse_options(cli, &argv, &args);
-	if (code == SUPCTL_OK)
-		split_arguments(argv.items + optind, &args.words);
-	if (argv.failed || args.words.failed)
-		code = cli_fail(cli, SUPCTL_FAILED, "out of memory");
-	if (code == SUPCTL_OK)
+	r = supctl_args_parse(cli->args, cli->args_len, &args, &e);
+	if (args.has_login)
+		cli_hint(cli, "(-u and -p have no effect: brood identifies you by your user ID)");
+	if (r < 0)
+		code = cli_fail(cli, r == -ENOMEM ? SUPCTL_FAILED : SUPCTL_USAGE, "%s", e.text);
+	else
 		code = run_supervisorctl(cli, &args);
-	words_free(&args.words);
-	words_free(&argv);
+	supctl_args_done(&args);
 	return code;
 }

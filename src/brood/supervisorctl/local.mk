@@ -2,6 +2,8 @@
 src_brood_libcli_a_SOURCES += \
 	src/brood/supervisorctl/call.h \
 	src/brood/supervisorctl/control.c \
+	src/brood/supervisorctl/ctlargs.c \
+	src/brood/supervisorctl/ctlargs.h \
 	src/brood/supervisorctl/ctlfile.c \
 	src/brood/supervisorctl/ctlverb.c \
 	src/brood/supervisorctl/groups.c \
