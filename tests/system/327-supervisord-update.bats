@@ -252,6 +252,34 @@ plans() {
 	workers_are shop=1 blog=0
 }
 
+@test "a release removes a program that an earlier one added, and keeps the first variables" {
+	sed -i 's/conf\.d/%(ENV_PARTS)s/' "$F"
+	for release in '1 a' '2 a b' '3 a c' '4 c'; do
+		rm -f conf.d/*
+		for name in ${release#* }; do program "$name"; done
+		mkdir -p "$T/releases" && cp -r . "$T/releases/${release%% *}"
+	done
+	PARTS=conf.d plans 'start a' apply "$T/releases/1/supervisord.conf"
+	plans 'start b' apply "$T/releases/2/supervisord.conf"
+	plans 'start c, remove b' apply "$T/releases/3/supervisord.conf"
+	plans 'remove a' apply "$T/releases/4/supervisord.conf"
+}
+
+@test "a user's own program may have the name of one of root's" {
+	need_facility users
+	open_to_all
+	program a
+	brood apply "$F"
+	program a user=nobody
+	install -o nobody "$F" own.conf
+	# Both users have one run directory here, so the second master could not start.
+	run -0 as_nobody env BROOD_STATE_DIR="$T/none" brood supervisorctl -c own.conf reread
+	[[ $output == *"warning: root also runs an app called a"*"a: available"* ]]
+	program a user=root
+	run -1 as_nobody env BROOD_STATE_DIR="$T/none" brood apply own.conf
+	[[ $output == *"root already runs a"*sudo* ]]
+}
+
 @test "a dry run names the line of every program that cannot start" {
 	mkfifo fifo
 	program a directory=/nowhere && program b stdout_logfile=b.log stderr_logfile=fifo && program c

@@ -61,50 +61,92 @@ add_own_variables(struct origin *o, enum origin_variables which)
 }
 
 static void
-recall_memo(struct origin *o, const json_t *memo)
+recall_variables(struct origin *o, const json_t *memo)
 {
 	const json_t *environment = json_object_get(memo, "environment");
-	const char *directory = text_of(memo, "directory");
 
 	for (size_t i = 0; i < json_array_size(environment); i++)
 		add_unless_set(o, json_string_value(json_array_get(environment, i)));
+}
+
+static void
+recall_memo(struct origin *o, const json_t *memo)
+{
+	const char *directory = text_of(memo, "directory");
+
+	recall_variables(o, memo);
 	/* Relative paths in a new release's file must not lead into the old release. */
 	if (!o->directory && access(directory, F_OK) == 0 &&
 	    !project_is_other_release(o->file, text_of(memo, "source")))
 		o->directory = mem_strdup(directory);
 }
 
-/* Returns true if the file has one of the programs that came from source, a member of a memo. */
-static bool
-shares_program(const char *file, json_t *roster, const json_t *source)
+/* Returns a new copy of a roster entry's memo, with its texts restored. */
+static json_t *
+copy_memo(const json_t *entry)
 {
+	json_t *memo = json_deep_copy(json_object_get(entry, "memo"));
+
+	fields_restore_texts(memo);
+	return memo;
+}
+
+/* Returns true if the file has the app's program. Its includes may need the variables that the app remembers. */
+static bool
+has_program_of(const struct origin *o, const char *app, const json_t *memo)
+{
+	struct origin trial = {0};
 	struct words programs = {0};
-	bool is_shared = false;
+	bool is_listed;
+
+	for (size_t i = 0; i < o->environment.len; i++)
+		words_add(&trial.environment, o->environment.items[i]);
+	recall_variables(&trial, memo);
+	add_own_variables(&trial, ORIGIN_INHERIT);
+	importfile_list_programs(o->file, trial.environment.items, &programs);
+	is_listed = programs.len > 0 && word_is(text_of(json_object_get(memo, "programs"), app),
+	                                    (const char *const *)programs.items);
+	words_free(&programs);
+	words_free(&trial.environment);
+	return is_listed;
+}
+
+/* Sets o->lineage from an app of this file, or from one that it shares with another release. Up to 0.8.0, a
+ * memo has none, and all releases were one project. They stay one, with "" as their lineage. */
+static void
+find_lineage(struct origin *o, json_t *roster)
+{
 	const char *name;
 	json_t *entry;
 
-	importfile_list_programs(file, &programs);
 	json_object_foreach(roster, name, entry)
 	{
-		const json_t *memo = json_object_get(entry, "memo");
+		json_t *memo = copy_memo(entry);
+		const char *source = text_of(memo, "source");
+		bool is_same = project_is_same_file(o->file, source);
 
-		if (programs.len > 0 && json_equal(json_object_get(memo, "source"), source))
-			is_shared |= word_is(text_of(json_object_get(memo, "programs"), name),
-			    (const char *const *)programs.items);
+		if (is_same ||
+		    (!o->lineage && *source && project_is_other_release(o->file, source) &&
+		        has_program_of(o, name, memo))) {
+			mem_free(o->lineage);
+			o->lineage = mem_strdup(text_of(memo, "lineage"));
+		}
+		json_decref(memo);
 	}
-	words_free(&programs);
-	return is_shared;
+	if (!o->lineage)
+		o->lineage = mem_strdup(o->file);
 }
 
 /* Unrelated sites can be in a directory called "releases" too. As for a brood.conf, the evidence is a
  * `current` link or a common program. */
 static bool
-is_from_other_release(const char *file, const char *source, json_t *roster, const json_t *entry)
+is_from_other_release(const struct origin *o, const json_t *memo)
 {
-	const json_t *stored = json_object_get(json_object_get(entry, "memo"), "source");
+	const char *source = text_of(memo, "source");
 
-	return *source && project_is_other_release(file, source) &&
-	       (project_has_current_link(file) || shares_program(file, roster, stored));
+	return *source && project_is_other_release(o->file, source) &&
+	       (project_has_current_link(o->file) ||
+	           strcmp(text_of(memo, "lineage"), o->lineage) == 0);
 }
 
 static int
@@ -114,18 +156,18 @@ find_apps(struct origin *o, json_t *roster)
 	json_t *entry;
 	int r = 0;
 
+	find_lineage(o, roster);
+	if (!o->lineage)
+		return -ENOMEM;
 	json_object_foreach(roster, name, entry)
 	{
-		json_t *memo = json_deep_copy(json_object_get(entry, "memo"));
-		const char *source;
-		bool is_same;
+		json_t *memo = copy_memo(entry);
+		const char *source = text_of(memo, "source");
+		bool is_same = project_is_same_file(o->file, source);
 
-		fields_restore_texts(memo);
-		source = text_of(memo, "source");
-		is_same = project_is_same_file(o->file, source);
 		if (is_same && !o->applied_as)
 			o->applied_as = mem_strdup(source);
-		if (is_same || is_from_other_release(o->file, source, roster, entry)) {
+		if (is_same || is_from_other_release(o, memo)) {
 			r |= json_object_set(o->apps, name, entry);
 			recall_memo(o, memo);
 		}
@@ -162,6 +204,7 @@ origin_done(struct origin *o)
 {
 	mem_free(o->file);
 	mem_free(o->applied_as);
+	mem_free(o->lineage);
 	mem_free(o->directory);
 	words_free(&o->environment);
 	json_decref(o->apps);
@@ -176,4 +219,5 @@ origin_add_to_memo(const struct origin *o, json_t *memo)
 		(void)json_array_append_new(environment, fields_text(o->environment.items[i]));
 	(void)json_object_set_new(memo, "environment", environment);
 	(void)json_object_set_new(memo, "directory", fields_text(o->directory));
+	(void)json_object_set_new(memo, "lineage", fields_text(o->lineage));
 }

@@ -14,6 +14,7 @@
 struct origin {
 	char *file, *directory; /* absolute */
 	char *applied_as; /* the path by which an app knows this very file, or NULL */
+	char *lineage; /* the first release's file; it ties together the apps that later ones add */
 	struct words environment; /* NAME=VALUE; the caller's, if no app remembers any */
 	json_t *apps; /* the part of the roster that came from this file, in any release */
 };
@@ -28,7 +29,7 @@ enum origin_variables {
 /* Returns 0 or a negative errno. Call origin_done() in either case. */
 int origin_load(const char *file, json_t *roster, enum origin_variables which, struct origin *ret);
 void origin_done(struct origin *o);
-/* Adds the directory and the environment to an app's memo (roster.h). */
+/* Adds the directory, environment and lineage to an app's memo (roster.h). */
 void origin_add_to_memo(const struct origin *o, json_t *memo);
 /* Returns the value of a variable, or NULL. */
 const char *origin_get_variable(const struct origin *o, const char *name);

@@ -15,6 +15,7 @@
 #include "brood/direct/fileapps.h"
 #include "brood/direct/rival.h"
 #include "brood/start/startmaster.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"
 
@@ -57,7 +58,21 @@ has_root_master(const struct rundir_places *places, const char *name)
 	return is_found;
 }
 
-/* A user's own program may share a name with one of root's by chance. It then has no need for `user`. */
+static bool
+names_other_user(const struct draft_app *app)
+{
+	const char *user = draft_get_key(app, "user");
+	struct cred_user account;
+	bool is_other;
+
+	if (!user || cred_lookup(user, NULL, &account) < 0)
+		return false;
+	is_other = account.uid != geteuid();
+	cred_user_free(&account);
+	return is_other;
+}
+
+/* A program in a user's own file may share a name with one of root's by chance. */
 int
 preflight_check_owner(const struct fileapps *fa)
 {
@@ -72,10 +87,14 @@ preflight_check_owner(const struct fileapps *fa)
 
 		if (!has_root_master(&cli->places, name))
 			continue;
-		if (st.st_uid != geteuid() || draft_has_key(fa->draft.apps[i], "user"))
-			return cli_fail(cli, CLI_FAILED,
+		if (st.st_uid != geteuid() || names_other_user(fa->draft.apps[i]) ||
+		    rival_root_runs_as_caller(name)) {
+			cli_fail(cli, CLI_FAILED,
 			    "nothing was changed: root already runs %s; repeat the command with sudo",
 			    name);
+			cli_hint(cli, "if yours is a different program, rename it");
+			return CLI_FAILED;
+		}
 		cli_hint(cli,
 		    "warning: root also runs an app called %s; if it is this program, run "
 		    "`brood delete %s`, and use sudo",

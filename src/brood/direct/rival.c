@@ -20,6 +20,8 @@
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 
+#define UID_UNKNOWN ((uid_t)-1)
+
 struct search {
 	const char *file;
 	struct rival found;
@@ -57,20 +59,26 @@ is_configured_user(const char *file, uid_t uid)
 	return is_named;
 }
 
-/* This goes by the real user ID, since a setuid program lends anyone another effective one. */
-static bool
-has_credible_user(pid_t pid, const char *file)
+/* Returns the real user ID, since a setuid program lends anyone another effective one, or UID_UNKNOWN. */
+static uid_t
+read_real_uid(pid_t pid)
 {
 	static const char label[] = "\nUid:";
 	char status[4096];
 	const char *at;
-	struct stat st;
-	uid_t uid;
 
 	if (read_proc_file(pid, "status", status, sizeof(status)) <= 0 ||
 	    !(at = strstr(status, label)))
-		return false;
-	uid = (uid_t)strtoul(at + strlen(label), NULL, 10);
+		return UID_UNKNOWN;
+	return (uid_t)strtoul(at + strlen(label), NULL, 10);
+}
+
+static bool
+has_credible_user(pid_t pid, const char *file)
+{
+	uid_t uid = read_real_uid(pid);
+	struct stat st;
+
 	return uid == 0 || uid == geteuid() || (stat(file, &st) == 0 && st.st_uid == uid) ||
 	       is_configured_user(file, uid);
 }
@@ -198,4 +206,33 @@ rival_find(const char *file)
 
 	(void)proc_each(check_process, &s);
 	return s.found;
+}
+
+struct worker_search {
+	const char *instance;
+	bool is_found;
+};
+
+/* The master's title identifies a worker, because programs such as gunicorn overwrite their own environment. */
+static void
+check_worker(void *arg, pid_t pid)
+{
+	static const char prefix[] = "broodd: master ";
+	struct worker_search *s = arg;
+	pid_t parent = read_real_uid(pid) == geteuid() ? proc_parent(pid) : -1;
+	char title[256];
+
+	if (parent > 0 && read_real_uid(parent) == 0 &&
+	    read_proc_file(parent, "cmdline", title, sizeof(title)) > 0 &&
+	    word_begins(title, prefix))
+		s->is_found |= strcmp(title + strlen(prefix), s->instance) == 0;
+}
+
+bool
+rival_root_runs_as_caller(const char *instance)
+{
+	struct worker_search s = {.instance = instance};
+
+	(void)proc_each(check_worker, &s);
+	return s.is_found;
 }

@@ -17,7 +17,7 @@
  *
  *	hash		of the settings of its whole group
  *	priority	its place in the stop order
- *	directory, environment	see origin.h
+ *	directory, environment, lineage	see origin.h
  *
  * The apps that `brood pm2` sees also have:
  *

@@ -461,10 +461,12 @@ importfile_list_includes(const char *path, struct words *out)
 }
 
 void
-importfile_list_programs(const char *path, struct words *out)
+importfile_list_programs(const char *path, char *const *variables, struct words *out)
 {
-	const struct world world = {
-	    .read = world_read, .variable = world_variable, .glob = world_glob};
+	const struct world world = {.arg = (void *)(uintptr_t)variables,
+	    .read = world_read,
+	    .variable = world_given_variable,
+	    .glob = world_glob};
 
 	skim_supervisord(path, &world, out);
 }

@@ -53,8 +53,9 @@ void importfile_done(struct importfile *j);
 int importfile_translate(const struct importfile *j, const char *environment, struct draft *ret);
 /* Adds the files that a supervisord configuration includes. path is absolute. Ignores errors. */
 void importfile_list_includes(const char *path, struct words *out);
-/* The same for the names of its programs, including those of the included files. */
-void importfile_list_programs(const char *path, struct words *out);
+/* The same for the names of its programs, including those of the included files. variables is the
+ * environment for %(ENV_X)s, as in struct importfile. */
+void importfile_list_programs(const char *path, char *const *variables, struct words *out);
 /* Prints notes to standard error. A note that several apps share is printed once. */
 void importfile_print_notes(const struct importfile *j, const struct draft_note *notes, size_t len);
 
