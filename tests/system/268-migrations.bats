@@ -316,13 +316,13 @@ crash_during_migration() {
 	brood deploy
 	crash web.0
 	crash_during_migration migrate web.1
-	grep '^ *web.1 started from the new files.*restore' deployed
+	grep '^ *web.1 started .* may run the new files.*restore' deployed
 	run -0 brood events
 	[[ $output != *"was not started"* ]]
 	brood upgrade
 	crash web.2
 	run brood why web
-	[[ $output == *"web.1, web.2 started from the new files"*"restore"* ]]
+	[[ $output == *"web.1, web.2 started "*"may run the new files"*"restore"* ]]
 	sed -i '/^release/d' brood.conf
 	brood deploy
 	crash web.0
@@ -334,11 +334,22 @@ crash_during_migration() {
 	project 'after = migrate' '[app:migrate]' 'command = sh migrate' 'restart = never'
 	brood deploy
 	crash_during_migration migrate web.0
-	grep 'web.0 started from the new files' deployed
+	grep 'web.0 started .* may run the new files' deployed
 	echo true > migrate
 	brood deploy
 	run brood why web
 	[[ $output != *"new files"* ]]
+}
+
+@test "after a failed migration, brood does not claim that restored files are the new ones" {
+	project 'release = sh migrate'
+	brood deploy
+	echo false > migrate
+	run -1 brood deploy
+	echo true > migrate
+	crash web.0
+	run brood why web
+	[[ $output == *"web.0 started during or after a failed migration, and may run"* ]]
 }
 
 @test "with release directories, a crash during a failed migration starts no new files" {
