@@ -11,6 +11,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/str.h"
 #include "lib/client/connections.h"
+#include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/overview.h"
 #include "lib/client/rpcclient.h"
@@ -134,7 +135,7 @@ work(void *arg)
 			instance_done(&k->instance);
 	} while (r < 0 && was_open && k->failure.lost);
 	if (r == 0)
-		connections_add(&k->instance, 1, k->counts ? &k->meter : NULL);
+		findings_add_with_connections(&k->instance, 1, k->counts ? &k->meter : NULL);
 	k->found = k->instance.status;
 	k->instance.status = NULL;
 	return r;

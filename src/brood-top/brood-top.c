@@ -36,8 +36,7 @@ look(struct instance_scope scope, struct top_model *m, struct instance_list *l, 
 	instance_list_done(l);
 	if (instance_list_scan(scope, scope.instance_name, true, l, f) < 0)
 		return -1;
-	findings_add(l->items, l->len);
-	connections_add(l->items, l->len, &m->meter);
+	findings_add_with_connections(l->items, l->len, &m->meter);
 	if (top_model_take(m, l, clock_now_us()) < 0)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
 	return 0;

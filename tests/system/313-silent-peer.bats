@@ -147,3 +147,14 @@ database_comes_first() {
 	ctl stack shop --json | json_holds "[.. | .processes? // empty][0][-1].pid == $(ctl pid shop.0)"
 	stop_master
 }
+
+@test "a command lists the host's sockets only once" {
+	need strace
+	start_shop "127.0.0.1:$PORT" 1
+	for verb in status metrics why "why shop"; do
+		# shellcheck disable=SC2086
+		without_leak_check strace -o trace -e trace=socket brood -i "$NAME" $verb
+		[ "$(grep -c NETLINK_SOCK_DIAG trace)" = 1 ]
+	done
+	stop_master
+}

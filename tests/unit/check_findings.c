@@ -112,6 +112,8 @@ static const struct {
     {"long polls and an unused pool", 0, 9, 20, 20, {9, false, 20000, 20000}, false, false},
     {"long polls and a job queue", 2, 0, 30, 30, {9, false, 30000, 30000}, false, false},
     {"overload and a job queue", 2, 0, 600, 600, {9, true, 9000, 9000}, false, false},
+    {"a hang beside an unused pool", 0, 2, 64, 64, {1, true, 41000, 41000}, false, false},
+    {"the same on a UNIX socket", 0, 2, 64, 64, {0, true, 0, UINT32_MAX}, false, false},
     {"one long query", 1, 0, 50, 50, {1, false, 50000, 50000}, false, false},
     {"one client with parallel queries", 3, 0, 20, 20, {1, false, 20000, 20000}, false, false},
 };
@@ -126,8 +128,8 @@ START_TEST(a_peer_is_named_only_if_it_explains_the_wait)
 
 	ck_assert_msg((found != NULL) == peers[_i].is_silent, "%s", peers[_i].what);
 	ck_assert_int_eq(number_of(found, "silent_ms"), found ? 1000 * peers[_i].waited : 0);
-	ck_assert_msg(
-	    silentpeer_holds_jobs(app, json_object_get(all, "db:1")) == peers[_i].holds_jobs,
+	ck_assert_msg(silentpeer_holds_jobs(app, "db:1", json_object_get(all, "db:1")) ==
+	                  peers[_i].holds_jobs,
 	    "jobs: %s", peers[_i].what);
 	json_decref(found);
 	json_decref(app);
@@ -149,9 +151,25 @@ START_TEST(the_peer_that_fell_silent_with_the_app_is_named)
 }
 END_TEST
 
+START_TEST(waiting_for_redis_is_normal_while_it_reads_commands)
+{
+	bool is_hung = _i == 1;
+	json_t *all = json_pack("{s:{s:i, s:i, s:i}}", "[::1]:6379", "unanswered", 4, "waited_ms",
+	    40000, "unread_ms", is_hung ? 40000 : 0);
+	json_t *found = silentpeer_choose(all, &(struct client_waits){4, false, 40000, 40000}, 1);
+
+	ck_assert_int_eq(found != NULL, is_hung);
+	ck_assert_int_eq(
+	    silentpeer_holds_jobs(NULL, "[::1]:6379", json_object_get(all, "[::1]:6379")), is_hung);
+	json_decref(found);
+	json_decref(all);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
+	tcase_add_loop_test(t, waiting_for_redis_is_normal_while_it_reads_commands, 0, 2);
 	tcase_add_test(t, the_peer_that_fell_silent_with_the_app_is_named);
 	tcase_add_loop_test(t, a_peer_is_named_only_if_it_explains_the_wait, 0,
 	    (int)(sizeof(peers) / sizeof(*peers)));

@@ -75,6 +75,7 @@ START_TEST(connections_are_listed_and_counted_by_address)
 		return;
 	become_nobody();
 	port = open_listener(reach->host, &listener);
+	ck_assert_uint_gt(portstats_count(), 0);
 	ck_assert(portstats_parse(listeners[_i].address, port, &at));
 	ck_assert(portstats_parse("tcp:127.0.0.2:0", port, &elsewhere));
 	counter = portstats_open_counter(&at);

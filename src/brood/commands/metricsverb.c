@@ -7,7 +7,7 @@
 #include "brood/cli.h"
 #include "brood/resolve.h"
 #include "brood/commands.h"
-#include "lib/client/connections.h"
+#include "lib/client/findings.h"
 #include "lib/client/overview.h"
 #include "lib/client/promtext.h"
 
@@ -25,7 +25,7 @@ cmd_metrics(const struct cli *cli, struct target *t)
 		failure_done(&f);
 		return code;
 	}
-	connections_add(&t->instance, 1, NULL);
+	findings_add_with_connections(&t->instance, 1, NULL);
 	if (cli->json) {
 		(void)cli_print_json(cli, t->instance.status, false);
 		return CLI_OK;

@@ -14,7 +14,6 @@
 #include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/commands/list.h"
-#include "lib/client/connections.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/findings.h"
@@ -439,9 +438,10 @@ show_all(const struct cli *cli, const struct instance_list *l)
 	bool runs = instance_list_count(l, NULL) > 0;
 	int code = runs ? CLI_OK : CLI_NOT_RUNNING;
 
-	findings_add(l->items, l->len);
 	if (cli->json)
-		connections_add(l->items, l->len, NULL);
+		findings_add_with_connections(l->items, l->len, NULL);
+	else
+		findings_add(l->items, l->len);
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 
@@ -538,8 +538,7 @@ status_of_one(const struct cli *cli, struct target *t, const struct instance_lis
 
 	if (get_status(cli, t, &f) < 0)
 		return cli_fail_done(cli, &f);
-	findings_add(&t->instance, 1);
-	connections_add(&t->instance, 1, NULL);
+	findings_add_with_connections(&t->instance, 1, NULL);
 	if (cli->json) {
 		if (l)
 			(void)json_object_set_new(

@@ -197,24 +197,22 @@ add_to_app(json_t *app, const struct port_sockets *all, struct connection_meter 
 }
 
 void
-connections_add(const struct instance *items, size_t len, struct connection_meter *meter)
+connections_add(const struct instance *items, size_t len, const struct port_sockets *all,
+    struct connection_meter *meter)
 {
-	struct port_sockets all;
-	bool is_listed = portstats_list(&all) == 0;
 	json_t *app;
 	size_t i;
 
-	for (size_t k = 0; is_listed && k < len; k++) {
+	for (size_t k = 0; k < len; k++) {
 		if (!usage_is_visible(&items[k]))
 			continue;
 		json_array_foreach(json_object_get(items[k].status, "apps"), i, app)
 		{
-			add_to_app(app, &all, meter);
+			add_to_app(app, all, meter);
 		}
 	}
 	if (meter)
 		close_unused(meter);
-	portstats_done(&all);
 }
 
 static void
@@ -421,4 +419,20 @@ connections_list_user_peers(const json_t *app, const struct port_sockets *all)
 			count_peer(peers, s, all);
 	}
 	return peers;
+}
+
+bool
+connections_any_unanswered(const json_t *app, const struct port_sockets *all)
+{
+	uint16_t listening = 0;
+
+	for (size_t i = 0; i < all->len; i++) {
+		const struct port_socket *s = &all->items[i];
+
+		listening = s->listens ? s->local.port : listening;
+		if (s->local.port != listening && s->is_established && s->awaits_answer &&
+		    !listens_on_port(app, s->peer.port))
+			return true;
+	}
+	return false;
 }

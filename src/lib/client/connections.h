@@ -6,6 +6,7 @@
 #define BROOD_LIB_CLIENT_CONNECTIONS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 struct instance;
@@ -22,7 +23,8 @@ struct connection_meter {
  * to each of its workers whose descriptors are readable. With a meter, each such app also gets
  * `connections_total`, which counts from the first call, and includes those that were open then.
  * Adds nothing for a master in another pid or network namespace. Call usage_add() first. */
-void connections_add(const struct instance *items, size_t len, struct connection_meter *meter);
+void connections_add(const struct instance *items, size_t len, const struct port_sockets *all,
+    struct connection_meter *meter);
 /* Stops counting. The meter can be used again. */
 void connection_meter_done(struct connection_meter *meter);
 
@@ -41,5 +43,8 @@ json_t *connections_list_peers(const json_t *app, const struct port_sockets *all
 /* Returns the same for every process of the app's user, or NULL if the workers themselves are readable. The
  * status page of a root master runs as nobody, so this is all that it can see. */
 json_t *connections_list_user_peers(const json_t *app, const struct port_sockets *all);
+/* Returns true if any process on the host is waiting for an answer from a server other than the app. This is
+ * much cheaper than listing the peers. */
+bool connections_any_unanswered(const json_t *app, const struct port_sockets *all);
 
 #endif

@@ -17,7 +17,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct connection_meter;
 struct instance;
+struct port_sockets;
 
 /* Returns a new array with the findings of one app in a status, the most serious first. A fact that the
  * status lacks gives no finding. */
@@ -25,7 +27,14 @@ json_t *findings_list(const json_t *app);
 
 /* Calls usage_add(), and then sets "findings", "long_queue", "silent_peer" and "monitored" (brood(1)) for
  * each app in the statuses of items[0..len). */
+void findings_add_from(
+    const struct instance *items, size_t len, const struct port_sockets *sockets);
+/* Does the same for a caller that has no list of sockets. If the host has thousands, it looks at them only if
+ * some client is waiting to be accepted. */
 void findings_add(const struct instance *items, size_t len);
+/* Lists the sockets once, for both findings_add_from() and connections_add(). meter may be NULL. */
+void findings_add_with_connections(
+    const struct instance *items, size_t len, struct connection_meter *meter);
 /* Returns true if findings_add() gave the app a finding of that kind. */
 bool findings_has(const json_t *app, const char *kind);
 /* Returns a slot's reason without the restart delay, which is stale: it was computed when the back-off began. */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/util/str.h"
-#include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/term.h"
@@ -45,7 +44,6 @@ overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struc
 		if (with_reports && add_reports(in->client, app, deadline_us, f) < 0)
 			return -1;
 	}
-	findings_add(in, 1);
 	return 0;
 }
 

@@ -7,6 +7,7 @@
 #include "lib/client/silentpeer.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/client/connections.h"
@@ -16,6 +17,7 @@
 #define SILENCE_MIN_MS     5000
 #define JOB_SILENCE_MIN_MS 30000
 #define QUEUE_MIN_MS       1000
+#define REDIS_PORT         ":6379"
 
 /* Returns how long the peer has kept a connection waiting without sending anything on any other. */
 static json_int_t
@@ -42,13 +44,28 @@ is_trouble(const struct client_waits *waits)
 	return waits->longest_ms >= SILENCE_MIN_MS && (waits->has_queue || waits->unanswered > 1);
 }
 
+/* Redis keeps its clients waiting on purpose (BLPOP), but only after it has read their commands. */
 static bool
-explains_waits(const json_t *peer, const struct client_waits *waits, json_int_t workers)
+is_blocking_read(const char *address, const json_t *peer)
+{
+	const char *port = strrchr(address, ':');
+
+	return port && strcmp(port, REDIS_PORT) == 0 &&
+	       number_of(peer, "unread_ms") < SILENCE_MIN_MS;
+}
+
+static bool
+explains_waits(
+    const char *address, const json_t *peer, const struct client_waits *waits, json_int_t workers)
 {
 	json_int_t ms = silence_ms(peer);
 
 	if (ms < SILENCE_MIN_MS || ms < waits->current_ms / 2)
 		return false;
+	/* A healthy app has such connections too, so they must be no older than the trouble. */
+	if (number_of(peer, "unanswered") == 0 || is_blocking_read(address, peer))
+		return waits->has_queue && waits->longest_ms != UINT32_MAX &&
+		       ms - SILENCE_MIN_MS <= waits->longest_ms;
 	/* Clients come and go, so a long hang can be much older than any of them. */
 	if (number_of(peer, "unanswered") > MAX(workers, 1))
 		return true;
@@ -69,7 +86,7 @@ silentpeer_choose(json_t *peers, const struct client_waits *waits, json_int_t wo
 
 	json_object_foreach(peers, address, peer)
 	{
-		if (explains_waits(peer, waits, workers) &&
+		if (explains_waits(address, peer, waits, workers) &&
 		    (!best || mismatch_ms(peer, waits) < mismatch_ms(best, waits))) {
 			best = peer;
 			best_address = address;
@@ -98,29 +115,31 @@ add_client(void *arg, const struct port_socket *s)
 		waits->current_ms = MAX(waits->current_ms, ms);
 }
 
-static struct client_waits
-measure_waits(const json_t *app, const struct port_sockets *all)
+/* The clients of a UNIX socket have no age, and one of them may be a health check. */
+static void
+add_unix_clients(struct client_waits *waits, const json_t *app)
 {
 	json_t *local = connections_count_unix(app);
-	struct client_waits waits = {0};
 
-	connections_visit_clients(app, all, add_client, &waits);
-	/* The clients of a UNIX socket have no age, and one of them may be a health check. */
 	if (number_of(local, "queued") > 1) {
-		waits.has_queue = true;
-		waits.longest_ms = UINT32_MAX;
+		waits->has_queue = true;
+		waits->longest_ms = UINT32_MAX;
 	}
 	json_decref(local);
-	return waits;
 }
 
 json_t *
 silentpeer_find(const json_t *app, const struct port_sockets *all)
 {
-	struct client_waits waits = measure_waits(app, all);
+	struct client_waits waits = {0};
 	json_t *peers, *of_user, *found;
 
-	if (!is_trouble(&waits)) /* this spares a healthy app the walk through /proc */
+	/* The early returns spare a healthy app the walks through /proc. */
+	connections_visit_clients(app, all, add_client, &waits);
+	if (!waits.has_queue && !connections_any_unanswered(app, all))
+		return NULL;
+	add_unix_clients(&waits, app);
+	if (!is_trouble(&waits))
 		return NULL;
 	of_user = connections_list_user_peers(app, all);
 	peers = of_user ? of_user : connections_list_peers(app, all);
@@ -132,9 +151,9 @@ silentpeer_find(const json_t *app, const struct port_sockets *all)
 }
 
 bool
-silentpeer_holds_jobs(const json_t *app, const json_t *peer)
+silentpeer_holds_jobs(const json_t *app, const char *address, const json_t *peer)
 {
 	return json_array_size(json_object_get(app, "listeners")) == 0 &&
-	       silence_ms(peer) >= JOB_SILENCE_MIN_MS &&
+	       silence_ms(peer) >= JOB_SILENCE_MIN_MS && !is_blocking_read(address, peer) &&
 	       count_waiting(peer) > MAX(number_of(app, "workers"), 1);
 }

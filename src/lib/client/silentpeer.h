@@ -16,7 +16,7 @@ struct client_waits {
 	unsigned unanswered; /* accepted clients */
 	bool has_queue; /* some have not even been accepted */
 	uint32_t current_ms; /* the longest wait of a client that is still there */
-	uint32_t longest_ms; /* the same, but including clients that have given up */
+	uint32_t longest_ms; /* with those that gave up; UINT32_MAX if unknown */
 };
 
 /* Returns a new "silent_peer" object (FINDINGS in brood(1)) for an app's status, or NULL.
@@ -25,6 +25,6 @@ json_t *silentpeer_find(const json_t *app, const struct port_sockets *all);
 /* Makes that decision from the result of connections_list_peers(), which may be NULL. */
 json_t *silentpeer_choose(json_t *peers, const struct client_waits *waits, json_int_t workers);
 /* Returns true if an app without a port seems to have several jobs stuck on one of its peers. */
-bool silentpeer_holds_jobs(const json_t *app, const json_t *peer);
+bool silentpeer_holds_jobs(const json_t *app, const char *address, const json_t *peer);
 
 #endif

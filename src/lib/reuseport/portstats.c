@@ -22,6 +22,7 @@
 #include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/reuseport/diag.h"
 #include "lib/reuseport/steer.h"
 
@@ -121,6 +122,29 @@ walk_sockets(uint32_t states, diag_fn fn, void *arg)
 	}
 	fd_close(&fd);
 	return r;
+}
+
+static int
+stop_at_queue(void *arg, const struct inet_diag_msg *msg, size_t len)
+{
+	(void)arg, (void)len;
+	return msg->idiag_rqueue > 0 ? -ECANCELED : 0;
+}
+
+bool
+portstats_has_queue(void)
+{
+	return walk_sockets(1u << STATE_LISTEN, stop_at_queue, NULL) == -ECANCELED;
+}
+
+uint64_t
+portstats_count(void)
+{
+	uint64_t v4 = 0, v6 = 0;
+
+	(void)procfs_field(PROCFS_SELF, "net/sockstat", "TCP: inuse", 10, &v4);
+	(void)procfs_field(PROCFS_SELF, "net/sockstat6", "TCP6: inuse", 10, &v6);
+	return v4 + v6;
 }
 
 static int

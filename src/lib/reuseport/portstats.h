@@ -41,6 +41,10 @@ struct port_sockets {
  * 0 or a negative errno. Release *ret with portstats_done() in either case. */
 int portstats_list(struct port_sockets *ret);
 void portstats_done(struct port_sockets *all);
+/* Returns true if any listener has a connection to accept. This is much cheaper than the list. */
+bool portstats_has_queue(void);
+/* Returns about how long the list would be, or 0 if that is unknown. This is cheap too. */
+uint64_t portstats_count(void);
 /* Returns the next socket at that address after `last`, or the first one if last is NULL. Returns
  * NULL at the end. */
 const struct port_socket *portstats_next(
