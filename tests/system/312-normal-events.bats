@@ -49,6 +49,16 @@ has_event() {
 	[[ $output == *"a.0  exit 7 (was up "* ]]
 }
 
+@test "a worker that exits 0 only when it is aborted has not stopped normally" {
+	echo "trap '' TERM; trap 'kill -KILL \$!; wait; exit 0' ABRT; sleep 1000 & echo >&9; wait" > app.sh
+	conf "${JOB[@]}" 'command = bash app.sh' 'stop_timeout = 200ms' 'abort_timeout = 1m'
+	start_master
+	ctl reload
+	retry_until 20 logged 'exit 0 .*was up '
+	log_has 'exit 0 \(was up '
+	has_event '.cause == "reload" and (.clean | not)'
+}
+
 @test "a slow start is still starting, and the old worker's failed check is called old" {
 	need python3 script
 	cat > app.py <<- END

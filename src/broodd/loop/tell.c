@@ -240,7 +240,7 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 static bool
 is_clean_stop(const struct ending *end, int stop_signal)
 {
-	if (!end->expected || end->done || end->cause == CAUSE_LIMIT)
+	if (!end->expected || end->done || end->was_forced || end->cause == CAUSE_LIMIT)
 		return false;
 	return end->signal != 0 ? end->signal == stop_signal
 	                        : end->code == 0 || end->code == 128 + stop_signal;

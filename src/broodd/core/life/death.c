@@ -134,7 +134,7 @@ ended_for_fault(const struct worker *w)
 static bool
 ended_late(const struct worker *w, const struct death *d)
 {
-	return d->end.signal != 0 && w->step >= LEAVE_ABORTED && w->cause != CAUSE_NONE &&
+	return d->end.signal != 0 && d->end.was_forced && w->cause != CAUSE_NONE &&
 	       !ended_for_fault(w) && w->app->core->shutdown < SHUTDOWN_QUICK;
 }
 
@@ -249,6 +249,7 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end.cause = cause_of_death(w, &d);
 	d.end.expected = w->cause != CAUSE_NONE && !ended_for_fault(w);
 	d.end.was_ready = w->ready_us != 0;
+	d.end.was_forced = w->step >= LEAVE_ABORTED;
 	d.end.uptime_us = c->now_us - w->spawned_us;
 	d.permanent = is_permanent(w, &d);
 	d.was_being_checked = gatecheck_is_in_flight(w);

@@ -24,6 +24,7 @@ struct ending {
 	bool daemonised; /* it put itself into the background: a child of it lives on */
 	bool at_memory_limit; /* it had outgrown max_memory or max_memory_hard */
 	bool was_ready;
+	bool was_forced; /* the master had sent abort_signal or SIGKILL */
 	uint64_t uptime_us;
 };
 
