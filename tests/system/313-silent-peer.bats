@@ -158,3 +158,26 @@ database_comes_first() {
 	done
 	stop_master
 }
+
+# Any listener's queue counts, so this needs a network namespace that no other test uses.
+@test "among over 5,000 sockets, ls lists them only if a client is queued" {
+	need strace unshare ip
+	need_facility namespaces
+	ulimit -Sn 5100 || skip "unavailable: 5,100 file descriptors"
+	start_shop "127.0.0.1:$PORT" 1
+	cat > crowd.py <<- END
+		import socket, subprocess
+		def lists_connections():
+		    subprocess.check_output("strace -o trace -e trace=%network brood -i $NAME ls".split())
+		    return "TCP_ESTABLISHED" in open("trace").read()
+		subprocess.check_call("ip link set lo up".split())
+		crowd = [socket.create_server(("127.0.0.1", 10000 + i)) for i in range(5000)]
+		assert lists_connections()
+		crowd.append(socket.create_server(("127.0.0.1", 9999)))
+		assert not lists_connections()
+		crowd.append(socket.create_connection(("127.0.0.1", 9999)))
+		assert lists_connections()
+	END
+	without_leak_check unshare -n python3 crowd.py
+	stop_master
+}
