@@ -252,6 +252,25 @@ plans() {
 	workers_are shop=1 blog=0
 }
 
+@test "stop and delete refuse a broken file that may be another release, and name the applied one" {
+	program a
+	mkdir "$T/releases"
+	for release in 1 2; do cp -r . "$T/releases/$release"; done
+	brood apply "$T/releases/1/supervisord.conf"
+	echo junk >> "$T/releases/2/conf.d/a.conf"
+	for verb in stop delete; do
+		run -78 brood "$verb" "$T/releases/2/supervisord.conf"
+		[[ $output == *"/2/conf.d/a.conf:"*"/releases/1/supervisord.conf"* ]]
+	done
+	program b && cp conf.d/b.conf "$T/releases/2/conf.d/a.conf"
+	run -0 brood stop "$T/releases/2/supervisord.conf"
+	[[ $output == *"no program was started"* ]]
+	workers_are a=1
+	echo junk >> "$T/releases/1/conf.d/a.conf"
+	brood stop "$T/releases/1/supervisord.conf"
+	workers_are a=0
+}
+
 @test "a release removes a program that an earlier one added, and keeps the first variables" {
 	sed -i 's/conf\.d/%(ENV_PARTS)s/' "$F"
 	for release in '1 a' '2 a b' '3 a c' '4 c'; do

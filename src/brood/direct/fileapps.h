@@ -38,8 +38,8 @@ struct fileapps {
 };
 
 /* Evaluates the file. Returns the exit code, after explaining an error, as do the functions below. Call
- * fileapps_done() in either case. For FILE_NAMES_PRESENT, a supervisord file is not read, so that its apps
- * can be stopped while it is broken. */
+ * fileapps_done() in either case. For FILE_NAMES_PRESENT, a supervisord file that has apps is not read, so
+ * that they can be stopped while it is broken. */
 int fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret);
 void fileapps_done(struct fileapps *fa);
 /* Returns the app's supervisord group, or NULL. */

@@ -170,6 +170,8 @@ find_apps(struct origin *o, json_t *roster)
 		if (is_same || is_from_other_release(o, memo)) {
 			r |= json_object_set(o->apps, name, entry);
 			recall_memo(o, memo);
+		} else if (!o->neighbor && *source && project_is_other_release(o->file, source)) {
+			o->neighbor = mem_strdup(source);
 		}
 		json_decref(memo);
 	}
@@ -205,6 +207,7 @@ origin_done(struct origin *o)
 	mem_free(o->file);
 	mem_free(o->applied_as);
 	mem_free(o->lineage);
+	mem_free(o->neighbor);
 	mem_free(o->directory);
 	words_free(&o->environment);
 	json_decref(o->apps);

@@ -15,6 +15,7 @@ struct origin {
 	char *file, *directory; /* absolute */
 	char *applied_as; /* the path by which an app knows this very file, or NULL */
 	char *lineage; /* the first release's file; it ties together the apps that later ones add */
+	char *neighbor; /* a separate site's file in the same "releases" directory, or NULL */
 	struct words environment; /* NAME=VALUE; the caller's, if no app remembers any */
 	json_t *apps; /* the part of the roster that came from this file, in any release */
 };
