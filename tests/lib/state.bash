@@ -81,7 +81,8 @@ refused() {
 	return 1
 }
 
-# Every worker of web has passed its last health check.
+# Every slot of web has a ready worker that has passed its last health check. "monitored" alone ignores a slot
+# whose worker is still starting.
 is_monitored() {
-	[ "$(app_field .monitored)" = true ]
+	app | json_holds '.monitored and .ready == .workers' > /dev/null
 }
