@@ -254,6 +254,20 @@ refuses_everywhere() {
 	[ "$(stat -c %u:%a app/data/tmp/sockets)" = $APP:750 ]
 }
 
+@test "a directory that 0.8.0 created as root still works behind a user's link" {
+	mkdir app/data/run
+	make_link $APP data app/current
+	ln -s app/current/run varlog
+	add_app web 'echo hello' "listen = unix:$T/app/current/run/s" "log = file:$T/varlog/log"
+	brood deploy
+	[ -S app/data/run/s ]
+	retry_until 20 grep -q hello app/data/run/log
+	brood shutdown
+	[[ $(brood logs web) == *hello* ]]
+	brood flush web
+	[ ! -s app/data/run/log ]
+}
+
 @test "a rotated log, a .git file and a package.json reveal no root-only file" {
 	echo 5ec2e75ec2e7 > private/HEAD
 	echo "gitdir: $T/private" > app/.git
@@ -372,8 +386,8 @@ has_one_writer() {
 }
 
 @test "a relative log works in root's release behind a user's link" {
-	mkdir app/release
-	make_link $APP release app/current
+	mkdir -p app/releases/1
+	make_link $APP releases/1 app/current
 	cd app/current
 	add_app admin 'echo hello' "log = file:admin.log"
 	sed -i /^user/d brood.conf
@@ -385,7 +399,7 @@ has_one_writer() {
 	brood flush admin
 	[ ! -s admin.log ]
 	run_failing brood flush web
-	[[ $output == *"use the real path $T/app/release/web.log"* ]]
+	[[ $output == *"use the real path $T/app/releases/1/web.log"* ]]
 }
 
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {

@@ -63,7 +63,7 @@ static struct node {
 static void
 build_tree(void)
 {
-	static const mode_t modes[] = {S_IFDIR | 0755, S_IFDIR | 0755, S_IFDIR | 0775,
+	static const mode_t modes[] = {S_IFDIR | 0755, S_IFDIR | 0750, S_IFDIR | 0775,
 	    S_IFDIR | 01775, S_IFDIR | 0757, S_IFREG, S_IFLNK, S_IFLNK, S_IFLNK, S_IFLNK};
 	static const uid_t uids[] = {0, APP, DEPLOYER};
 
@@ -109,7 +109,11 @@ model_follow(unsigned at, unsigned *users)
 static bool
 model_allows(unsigned end, unsigned users)
 {
-	return nodes[end].owner == BY_APP || !(users & ~(1U << BY_ROOT | 1U << nodes[end].owner));
+	const struct node *n = &nodes[end];
+	bool is_public = S_ISDIR(n->mode) && (n->mode & 05) == 05;
+	unsigned owner = n->owner == BY_ROOT && is_public ? nodes[n->parent].owner : n->owner;
+
+	return owner == BY_APP || !(users & ~(1U << BY_ROOT | 1U << owner));
 }
 
 /* Writes a path that exists, and returns whether the model allows it. */
@@ -266,6 +270,43 @@ START_TEST(new_directory_behind_a_link_can_be_used)
 }
 END_TEST
 
+START_TEST(roots_public_directory_counts_as_that_of_the_user_around_it)
+{
+	const struct safepath app = {.user = APP};
+	struct safepath rule = app;
+	int parent;
+
+	if (!plant_link())
+		return;
+	make_link("app/current", APP, ".");
+	make_dir("app/closed", 0, 0750);
+	make_dir("app/run", 0, 0755);
+	make_dir("app/run/deeper", 0, 0755);
+	ck_assert_int_eq(try_open(app, "app/current/run"), 0);
+	ck_assert_int_eq(try_open(app, "app/current/closed"), -EPERM);
+	ck_assert_int_eq(try_open(app, "app/current/run/deeper"), -EPERM);
+	ck_assert_int_eq(try_open(app, "app/current/.."), -EPERM);
+
+	parent = safepath_open_parent(&rule, "app/current/run/new", &err);
+	ck_assert_int_eq(
+	    safepath_mkdir(&rule, parent, "new", (struct safepath_directory){.mode = 0755}), 0);
+	ck_assert_int_eq(try_open(app, "app/current/run/new"), 0);
+}
+END_TEST
+
+START_TEST(mounted_directory_stays_roots)
+{
+	if (!own_mounts() || !plant_link())
+		return;
+	make_link("app/current", APP, ".");
+	make_dir("public", 0, 0755);
+	make_dir("app/mounted", 0, 0755);
+	ck_assert_int_eq(mount("public", "app/mounted", NULL, MS_BIND, NULL), 0);
+	ck_assert_int_eq(try_open((struct safepath){.user = APP}, "app/current/mounted"), -EPERM);
+	ck_assert_int_eq(umount2("app/mounted", MNT_DETACH), 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -278,5 +319,7 @@ main(void)
 	tcase_add_test(t, reader_gets_only_what_it_could_open_itself);
 	tcase_add_test(t, name_counts_as_a_link_even_if_it_is_gone);
 	tcase_add_test(t, new_directory_behind_a_link_can_be_used);
+	tcase_add_test(t, roots_public_directory_counts_as_that_of_the_user_around_it);
+	tcase_add_test(t, mounted_directory_stays_roots);
 	return support_main("safepath", t);
 }

@@ -23,11 +23,13 @@
 #include "lib/linux/cred.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
-#define LINKS_MAX  40 /* as in path_resolution(7) */
-#define FRESH_MODE (S_ISVTX | S_IRWXU) /* no directory that is in use has it */
+#define LINKS_MAX   40 /* as in path_resolution(7) */
+#define FRESH_MODE  (S_ISVTX | S_IRWXU) /* no directory that is in use has it */
+#define PUBLIC_MODE (S_IROTH | S_IXOTH)
 
 struct walk {
 	struct safepath *rule;
@@ -128,16 +130,52 @@ note_link(const struct walk *w)
 		note_user(w, SAFEPATH_UNKNOWN);
 }
 
+/* st_dev would not reveal a bind mount. */
+static bool
+read_mount_id(int fd, uint64_t *ret)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "fdinfo/%d", fd);
+	return procfs_field(PROCFS_SELF, name, "mnt_id:", 10, ret) == 0;
+}
+
+/* Returns the status whose owner counts for fd, which has the status st. Root's public directory belongs to the
+ * owner of its parent, who can replace it anyway. A mount point cannot be replaced. The log of root's app
+ * has never been allowed there. */
+static struct stat
+find_ownership(const struct safepath *p, int fd, const struct stat *st)
+{
+	uint64_t mount, parent_mount;
+	struct stat parent_st;
+	bool is_replaceable;
+	int parent;
+
+	if (p->user == 0 || st->st_uid != 0 || !S_ISDIR(st->st_mode) ||
+	    (st->st_mode & PUBLIC_MODE) != PUBLIC_MODE)
+		return *st;
+	parent = openat(fd, "..", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	is_replaceable = parent >= 0 && fstat(parent, &parent_st) == 0 && parent_st.st_uid != 0 &&
+	                 read_mount_id(fd, &mount) && read_mount_id(parent, &parent_mount) &&
+	                 mount == parent_mount;
+	fd_close(&parent);
+	return is_replaceable ? parent_st : *st;
+}
+
 /* Returns true if the path may end at w->st. Otherwise sets w->refused. */
 static bool
 may_end_here(struct walk *w)
 {
 	const struct safepath *p = w->rule;
+	uid_t owner;
 
-	if (w->st.st_uid == p->user && p->user != 0)
+	if (!has_users_link(p))
+		return true;
+	owner = find_ownership(p, w->fd, &w->st).st_uid;
+	if (owner == p->user && p->user != 0)
 		return true;
 	for (size_t i = 0; i < sizeof(p->links) / sizeof(*p->links) && !w->refused; i++)
-		if (p->links[i].user != 0 && p->links[i].user != w->st.st_uid)
+		if (p->links[i].user != 0 && p->links[i].user != owner)
 			w->refused = &p->links[i];
 	return !w->refused;
 }
@@ -447,6 +485,7 @@ safepath_mkdir(
 	bool is_ours;
 
 	if (wanted.uid == 0 && has_users_link(p) && fstat(parent, &st) == 0) {
+		st = find_ownership(p, parent, &st);
 		wanted.uid = st.st_uid;
 		wanted.gid = st.st_gid;
 	}

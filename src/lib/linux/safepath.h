@@ -9,7 +9,12 @@
  *
  * A link belongs to its owner, and to the owner of its directory, who can replace it. If root owns both, but
  * others may write to the directory, it belongs to an unknown user. Root's own links are followed, and their
- * targets are walked by the same rule. brood-security(7) names the gaps.
+ * targets are walked by the same rule.
+ *
+ * Root's directory counts as a user's if it is directly inside one of that user's, and everyone may list it. That
+ * user can replace it anyway, and brood 0.8.0 created such directories for sockets.
+ *
+ * brood-security(7) names the gaps.
  */
 #ifndef BROOD_LIB_LINUX_SAFEPATH_H
 #define BROOD_LIB_LINUX_SAFEPATH_H
