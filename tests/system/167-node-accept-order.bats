@@ -9,7 +9,7 @@ teardown() {
 	common_teardown
 }
 
-# start_blocked COMMAND: starts one worker, and blocks it with a request until first.hold is removed
+# start_blocked COMMAND [KEY]: starts one worker, and blocks it with a request until first.hold is removed
 start_blocked() {
 	need node curl openssl
 	cd "$T" || return
@@ -26,6 +26,7 @@ command = $1
 directory = $T
 workers = 1
 stop_timeout = 1m
+${2:-}
 [env:web]
 PORT = $PORT
 H2_PORT = $H2_PORT
@@ -105,8 +106,9 @@ survives_reload_in_mid_turn() {
 	leaves_next_client_queued "http://127.0.0.1:$PORT"
 }
 
+# If the master saw a stall, it would queue a test connection at the first port, and the worker would record that too.
 @test "that client also stays queued with HTTP/2 behind a wrapper" {
-	start_blocked "sh -c 'node accept-order.cjs; exit'"
+	start_blocked "sh -c 'node accept-order.cjs; exit'" 'stall_after = 10s'
 	leaves_next_client_queued --http2-prior-knowledge "http://127.0.0.1:$H2_PORT"
 }
 
