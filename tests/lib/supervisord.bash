@@ -35,16 +35,21 @@ has_variable() {
 	await_exec "$(brood pid "$1.0")" && brood env "$1.0" | grep -Fx "$2"
 }
 
+# runs_in APP DIRECTORY. With startsecs=0, a worker can be ready before it has changed its directory.
+runs_in() {
+	await_exec "$(brood pid "$1.0")" && [ "/proc/$(brood pid "$1.0")/cwd" -ef "$2" ]
+}
+
 # A server on $PORT that answers with the file "version" as it was at its start, or with 503 for "bad".
 write_server() {
 	need python3
 	echo one > version
 	cat > "$T/etc/server.py" <<- END
-		import socket
+		import contextlib, socket
 		body = open("version", "rb").read()
 		server = socket.create_server(("127.0.0.1", $PORT))
 		while True:
-		    with server.accept()[0] as client:
+		    with contextlib.suppress(ConnectionError), server.accept()[0] as client:
 		        if client.recv(4096):
 		            client.sendall(b"HTTP/1.0 %d X\r\n\r\n%s" % (503 if b"bad" in body else 200, body))
 	END

@@ -170,7 +170,7 @@ plans() {
 	ln -sfn releases/2 "$T/current" && rm -r "$T/releases/1"
 	cd "$T/releases/2"
 	plans 'reload a' apply supervisord.conf
-	[ "/proc/$(brood pid a)/cwd" -ef . ]
+	runs_in a .
 }
 
 @test "nothing starts while supervisord is running the file" {
@@ -228,6 +228,7 @@ plans() {
 	open_to_all
 	program a user=nobody
 	brood apply "$F"
+	await_exec "$(brood pid a)"
 	program b
 	for owner in root nobody; do
 		chown "$owner" "$F"

@@ -82,7 +82,7 @@ queue() {
 	run -0 brood why q
 	[[ $output == *"has moved to $T/releases/2"* ]]
 	gives 0 'restart q:q-0' 'q:q-0: '{stopped,started}
-	[ "/proc/$(brood pid q.0)/cwd" -ef "$T/releases/2" ]
+	runs_in q "$T/releases/2"
 	run -0 brood why q
 	[[ $output != *"has moved"* ]]
 }
