@@ -691,6 +691,8 @@ START_TEST(x1_check_refuses_what_is_no_plain_file)
 	ck_assert_int_eq(access(in_dir("new.log"), F_OK), 0);
 	ck_assert_int_eq(symlink("new.log", in_dir("link.log")), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("link.log"), 0, &err), -ELOOP);
+	ck_assert_int_eq(symlink("missing", in_dir("dangling.log")), 0);
+	ck_assert_int_eq(logwriter_test(in_dir("dangling.log"), 0, &err), -ELOOP);
 	ck_assert_int_eq(link(in_dir("new.log"), in_dir("hard.log")), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("hard.log"), 0, &err), -EPERM);
 	ck_assert_int_eq(mkfifo(in_dir("fifo"), 0600), 0);
