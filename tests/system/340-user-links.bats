@@ -386,8 +386,8 @@ has_one_writer() {
 }
 
 @test "a relative log works in root's release behind a user's link" {
-	mkdir -p app/releases/1
-	make_link $APP releases/1 app/current
+	mkdir app/release
+	make_link $APP release app/current
 	cd app/current
 	add_app admin 'echo hello' "log = file:admin.log"
 	sed -i /^user/d brood.conf
@@ -399,7 +399,7 @@ has_one_writer() {
 	brood flush admin
 	[ ! -s admin.log ]
 	run_failing brood flush web
-	[[ $output == *"use the real path $T/app/releases/1/web.log"* ]]
+	[[ $output == *"use the real path $T/app/release/web.log"* ]]
 }
 
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {

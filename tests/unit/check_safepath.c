@@ -106,12 +106,14 @@ model_follow(unsigned at, unsigned *users)
 	return at;
 }
 
+/* is_named: root has chosen the name of the last step. */
 static bool
-model_allows(unsigned end, unsigned users)
+model_allows(unsigned end, unsigned users, bool is_named)
 {
 	const struct node *n = &nodes[end];
 	bool is_public = S_ISDIR(n->mode) && (n->mode & 05) == 05;
-	unsigned owner = n->owner == BY_ROOT && is_public ? nodes[n->parent].owner : n->owner;
+	unsigned owner =
+	    n->owner == BY_ROOT && is_public && is_named ? nodes[n->parent].owner : n->owner;
 
 	return owner == BY_APP || !(users & ~(1U << BY_ROOT | 1U << owner));
 }
@@ -121,20 +123,24 @@ static bool
 draw_path(char *path)
 {
 	unsigned at = 0, users = 0;
+	bool is_named = false;
 
 	path = stpcpy(path, seed_draw(2) ? "." : test_dir);
 	for (unsigned n = seed_draw(STEPS * NODES); n > 0 && S_ISDIR(nodes[at].mode); n--) {
-		unsigned next = 1 + seed_draw(NODES);
+		unsigned next = 1 + seed_draw(NODES), step_users = 0;
 
 		if (next == UP && at != 0) {
 			path = stpcpy(path, "//..");
 			at = nodes[at].parent;
+			is_named = false;
 		} else if (next != UP && nodes[next].parent == at) {
 			path += sprintf(path, "/%u", next);
-			at = model_follow(next, &users);
+			at = model_follow(next, &step_users);
+			users |= step_users;
+			is_named = !(step_users & ~(1U << BY_ROOT));
 		}
 	}
-	return model_allows(at, users);
+	return model_allows(at, users, is_named);
 }
 
 START_TEST(random_trees_agree_with_the_model)
@@ -294,6 +300,30 @@ START_TEST(roots_public_directory_counts_as_that_of_the_user_around_it)
 }
 END_TEST
 
+START_TEST(user_cannot_choose_roots_public_directory)
+{
+	const struct safepath app = {.user = APP};
+	struct safepath rule = app;
+
+	if (!plant_link())
+		return;
+	make_dir("app/run", 0, 0755);
+	make_dir("app/run/own", APP, 0755);
+	make_link("app/chosen", APP, "run");
+	make_link("app/inside", APP, "run/own");
+	ck_assert_int_eq(try_open(app, "app/chosen"), -EPERM);
+	ck_assert_int_eq(try_open(app, "app/chosen/"), -EPERM);
+	ck_assert_int_eq(try_open(app, "app/inside/.."), -EPERM);
+	ck_assert_int_eq(safepath_open_parent(&rule, "app/chosen/new/log", &err), -EPERM);
+
+	make_link("app/current", APP, ".");
+	make_link("varlog", 0, "app/current/run");
+	ck_assert_int_eq(try_open(app, "varlog/"), 0);
+	make_link("app/relayed", APP, "../varlog");
+	ck_assert_int_eq(try_open(app, "app/relayed"), -EPERM);
+}
+END_TEST
+
 START_TEST(mounted_directory_stays_roots)
 {
 	if (!own_mounts() || !plant_link())
@@ -320,6 +350,7 @@ main(void)
 	tcase_add_test(t, name_counts_as_a_link_even_if_it_is_gone);
 	tcase_add_test(t, new_directory_behind_a_link_can_be_used);
 	tcase_add_test(t, roots_public_directory_counts_as_that_of_the_user_around_it);
+	tcase_add_test(t, user_cannot_choose_roots_public_directory);
 	tcase_add_test(t, mounted_directory_stays_roots);
 	return support_main("safepath", t);
 }

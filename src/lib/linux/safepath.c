@@ -43,6 +43,8 @@ struct walk {
 	char text[2 * PATH_MAX];
 	char *rest; /* what is left to walk, at the end of text, so that a target fits before it */
 	const char *written; /* from here on, text comes from path and not from a link */
+	const char *chosen; /* up to here, text comes from a user's link */
+	bool is_named; /* root has chosen the name of fd in parent */
 	unsigned links;
 	const struct safepath_link *refused;
 };
@@ -119,15 +121,18 @@ is_read_only(int fd)
 	return fstatvfs(fd, &fs) == 0 && (fs.f_flag & ST_RDONLY);
 }
 
-/* Records who controls the place that has been reached. */
-static void
+/* Records who controls the place that has been reached. Returns false if only root does. */
+static bool
 note_link(const struct walk *w)
 {
 	note_user(w, w->st.st_uid);
 	note_user(w, w->parent_st.st_uid);
-	if (w->st.st_uid == 0 && w->parent_st.st_uid == 0 &&
-	    (others_may_write(&w->parent_st) || others_may_write(&w->st)) && !is_read_only(w->fd))
-		note_user(w, SAFEPATH_UNKNOWN);
+	if (w->st.st_uid != 0 || w->parent_st.st_uid != 0)
+		return true;
+	if (!(others_may_write(&w->parent_st) || others_may_write(&w->st)) || is_read_only(w->fd))
+		return false;
+	note_user(w, SAFEPATH_UNKNOWN);
+	return true;
 }
 
 /* st_dev would not reveal a bind mount. */
@@ -171,7 +176,8 @@ may_end_here(struct walk *w)
 
 	if (!has_users_link(p))
 		return true;
-	owner = find_ownership(p, w->fd, &w->st).st_uid;
+	/* A link could pick a directory that its user is unable to rename into place. */
+	owner = w->is_named ? find_ownership(p, w->fd, &w->st).st_uid : w->st.st_uid;
 	if (owner == p->user && p->user != 0)
 		return true;
 	for (size_t i = 0; i < sizeof(p->links) / sizeof(*p->links) && !w->refused; i++)
@@ -239,6 +245,7 @@ push_path(struct walk *w, const char *path, size_t len)
 	if (len >= PATH_MAX || len > (size_t)(w->rest - w->text))
 		return -ENAMETOOLONG;
 	w->rest = memcpy(w->rest - len, path, len);
+	w->is_named = false;
 	strcpy(w->name, *path == '/' ? "/" : ".");
 	return step_forward(w, O_NOFOLLOW);
 }
@@ -248,7 +255,7 @@ follow_link(struct walk *w)
 {
 	char target[PATH_MAX];
 	ssize_t len = readlinkat(w->fd, "", target, sizeof(target));
-	bool is_written = w->rest > w->written;
+	bool is_written = w->rest > w->written, is_users = false;
 	struct statfs fs;
 	struct stat st;
 
@@ -259,7 +266,9 @@ follow_link(struct walk *w)
 	if (is_written)
 		w->written = w->rest;
 	if (w->rule->user != 0 || is_written || has_users_link(w->rule))
-		note_link(w);
+		is_users = note_link(w);
+	if (w->rest > w->chosen)
+		w->chosen = is_users ? w->rest : w->text;
 	step_back(w);
 	/* Respect fs.protected_symlinks. */
 	if ((w->st.st_mode & S_ISVTX) && fstatat(w->fd, w->name, &st, 0) < 0 && errno == EACCES)
@@ -279,7 +288,7 @@ walk_to_end(struct walk *w)
 	w->fd = AT_FDCWD;
 	w->parent = -1;
 	w->rest = w->text + sizeof(w->text) - 1;
-	w->written = w->text;
+	w->written = w->chosen = w->text;
 	if (*w->path != '/' && (!getcwd(w->real, sizeof(w->real)) || strcmp(w->real, "/") == 0))
 		w->real[0] = '\0';
 	r = push_path(w, w->path, strlen(w->path));
@@ -296,6 +305,8 @@ walk_to_end(struct walk *w)
 		if (r < 0)
 			return r;
 		w->rest = name + len;
+		if (strcmp(w->name, ".") != 0)
+			w->is_named = name >= w->chosen && strcmp(w->name, "..") != 0;
 		if (S_ISLNK(w->st.st_mode) && (*w->rest || !(w->flags & O_NOFOLLOW)))
 			r = follow_link(w);
 	}
@@ -454,7 +465,7 @@ safepath_add_link(struct safepath *p, const char *path)
 		w.parent_st = w.st;
 		update_real(&w, w.name);
 	}
-	note_link(&w);
+	(void)note_link(&w);
 	walk_done(&w);
 }
 

@@ -12,7 +12,8 @@
  * targets are walked by the same rule.
  *
  * Root's directory counts as a user's if it is directly inside one of that user's, and everyone may list it. That
- * user can replace it anyway, and brood 0.8.0 created such directories for sockets.
+ * user can replace it anyway, and brood 0.8.0 created such directories for sockets. This does not apply if a user's
+ * link leads straight to it.
  *
  * brood-security(7) names the gaps.
  */
