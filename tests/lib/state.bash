@@ -84,5 +84,5 @@ refused() {
 # Every slot of web has a ready worker that has passed its last health check. "monitored" alone ignores a slot
 # whose worker is still starting.
 is_monitored() {
-	app | json_holds '.monitored and .ready == .workers' > /dev/null
+	app web | json_holds '.monitored and .ready == .workers' > /dev/null
 }
