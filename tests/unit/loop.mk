@@ -4,9 +4,12 @@ if HAVE_CHECK
 # tests_unit_check_MODULE_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 loop_checks = tests/unit/check_alarm tests/unit/check_appcommand tests/unit/check_control tests/unit/check_dialect \
 	tests/unit/check_environment tests/unit/check_listeners tests/unit/check_guard tests/unit/check_hooks \
-	tests/unit/check_output tests/unit/check_ready tests/unit/check_ring tests/unit/check_step
+	tests/unit/check_contested tests/unit/check_output tests/unit/check_ready tests/unit/check_ring tests/unit/check_step
 tests_unit_check_alarm_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 tests_unit_check_appcommand_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
+tests_unit_check_contested_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
+tests_unit_check_contested_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=bind,--wrap=listen,--wrap=fchownat,--wrap=linkat,--wrap=unlinkat
 tests_unit_check_control_SOURCES = tests/unit/check_control.c $(fakecluster)
 tests_unit_check_control_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_control_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)

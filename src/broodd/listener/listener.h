@@ -170,8 +170,9 @@ int listener_rebind(
     struct listener *ls, const struct conf_listen *conf, const struct listener_file *file);
 /* UNIX: links the file to .NAME.brood in the same directory, and sets is_trapped if that works. */
 void listener_add_spare_link(struct listener *ls);
-/* UNIX: restores the file from its spare link, if it has one and the path does not lead to it. */
-void listener_restore_file(const struct listener *ls);
+/* UNIX: restores the file from its spare link, if it has one and the path does not lead to it. Returns
+ * false if the file stays lost. Do not look again instead: a worker may have removed it once more by then. */
+bool listener_restore_file(const struct listener *ls);
 /* Restores the file, or gives it a spare link, without setting is_trapped. Does nothing if ls has no
  * file of its own. */
 void listener_keep_file(const struct listener *ls);

@@ -119,6 +119,24 @@ unixsock_is_live(const char *path, int type)
 	return live;
 }
 
+/* For a socket that is connected already, connect() checks the other end first, and then fails with EISCONN. */
+bool
+unixsock_refuses(const char *path)
+{
+	struct sockaddr_un address;
+	int pair[2];
+	bool refuses;
+
+	if (unixsock_address(path, &address) < 0 ||
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) < 0)
+		return false;
+	refuses = connect(pair[0], (const struct sockaddr *)&address, sizeof(address)) < 0 &&
+	          (errno == ECONNREFUSED || errno == ENOENT);
+	fd_close(&pair[0]);
+	fd_close(&pair[1]);
+	return refuses;
+}
+
 int
 unixsock_connect(const char *path)
 {
