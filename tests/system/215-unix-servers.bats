@@ -137,6 +137,17 @@ END
 	ctl shutdown
 }
 
+@test "a program that binds the path of listen gets a new socket if the file and its spare link are gone" {
+	start_app -n 2 -l "unix:$T/app.sock" --health /
+	rm app.sock .app.sock.brood
+	retry_until 30 is_served
+	retry_until 30 left_all
+	ctl reload
+	retry_until 30 left_all
+	is_served
+	ctl shutdown
+}
+
 is_draining() {
 	[ "$(json_of '.apps[0].leaving' status)" = 1 ]
 }
