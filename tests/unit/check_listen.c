@@ -525,6 +525,26 @@ START_TEST(n6_stale_socket_of_the_configured_owner_is_replaced)
 }
 END_TEST
 
+START_TEST(n6_stale_socket_of_the_apps_user_is_replaced)
+{
+	struct listen_spec spec = unix_at(in_dir("web.sock"));
+	int fd, again;
+
+	if (skip_without("users"))
+		return;
+	(void)must_open(&spec, 1, &fd);
+	ck_assert_int_eq(chown(spec.path, NOBODY, NOBODY), 0);
+	spec.user = NOBODY;
+	ck_assert_int_eq(listen_open(&spec, 1, &again, NULL, &err), -EADDRINUSE);
+	fd_close(&fd);
+	spec.user = NOBODY - 1;
+	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -EPERM);
+	spec.user = NOBODY;
+	(void)must_open(&spec, 1, &fd);
+	fd_close(&fd);
+}
+END_TEST
+
 START_TEST(n6_live_socket_is_left_alone)
 {
 	struct listen_spec spec = unix_at(in_dir("web.sock"));
@@ -799,6 +819,7 @@ main(void)
 	tcase_add_test(t, n6_unix_listener_has_its_mode_from_the_start);
 	tcase_add_test(t, n6_stale_socket_file_is_replaced);
 	tcase_add_test(t, n6_stale_socket_of_the_configured_owner_is_replaced);
+	tcase_add_test(t, n6_stale_socket_of_the_apps_user_is_replaced);
 	tcase_add_test(t, n6_live_socket_is_left_alone);
 	tcase_add_test(t, x1_symlink_refused);
 	tcase_add_test(t, x1_other_files_are_never_removed);

@@ -164,6 +164,13 @@ is_live_in(int dir, const struct unixsock_spec *spec)
 	return unixsock_is_live(can_pin ? pinned : spec->path, spec->type & (SOCK_STREAM | SOCK_DGRAM));
 }
 
+/* A program that binds the path itself makes the file its user's. */
+static bool
+is_expected_owner(const struct unixsock_spec *spec, uid_t owner)
+{
+	return owner == geteuid() || owner == spec->uid || (spec->user != 0 && owner == spec->user);
+}
+
 static int
 remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 {
@@ -179,7 +186,7 @@ remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 		    S_ISLNK(st.st_mode)   ? "a symbolic link"
 		    : S_ISDIR(st.st_mode) ? "a directory"
 		                          : "a file");
-	if (st.st_uid != geteuid() && (spec->uid == (uid_t)-1 || st.st_uid != spec->uid))
+	if (!is_expected_owner(spec, st.st_uid))
 		return err_set(e, -EPERM,
 		    "%s: a socket owned by uid %u already exists; remove it or choose another path",
 		    spec->path, (unsigned)st.st_uid);

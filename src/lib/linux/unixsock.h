@@ -23,7 +23,7 @@ struct unixsock_spec {
 	bool test_live;			/* connect to a file that is there before calling it stale */
 	bool make_directory; /* make the last directory of path, mode 0755, if it is missing */
 	const char *long_hint;		/* remedy for a path of over 107 bytes */
-	uid_t user; /* for following path; see safepath.h */
+	uid_t user; /* for following path, as in safepath.h; may own a stale file, too */
 	struct stat *ret_file; /* if not NULL, gets the new file; unchanged if that is gone already */
 };
 
