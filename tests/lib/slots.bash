@@ -61,7 +61,7 @@ wakes_at_most() {
 }
 
 workers_state_is() {
-	[ "$(workers_state)" = "$1" ]
+	diff <(echo "$1") <(workers_state)
 }
 
 metric() {
