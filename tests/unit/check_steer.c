@@ -8,7 +8,9 @@
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
+#include <sys/time.h>
 
 #include "net_support.h"
 #include "lib/reuseport/ebpf.h"
@@ -400,6 +402,40 @@ START_TEST(r5_ebpf_sends_each_source_where_the_classic_program_did)
 			ck_assert_int_eq(hit(from[i], "127.0.0.1", port, fds, 8), before[i]);
 	}
 	close_fds(fds, 8);
+}
+END_TEST
+
+#define ALARMS 2000
+
+static volatile sig_atomic_t alarms;
+
+static void
+count_alarm(int signo)
+{
+	if (++alarms == ALARMS)
+		(void)signal(signo, SIG_IGN);
+}
+
+/* The kernel's verifier gives up if a signal arrives, even with SA_RESTART. */
+START_TEST(a_signal_does_not_fail_an_ebpf_program)
+{
+	const struct sigaction action = {.sa_handler = count_alarm, .sa_flags = SA_RESTART};
+	const struct itimerval often = {.it_interval.tv_usec = 100, .it_value.tv_usec = 100};
+	const uint16_t targets[] = {0, 1};
+	const struct steer_spec spec = {.targets = targets, .targets_len = 2, .sockets = 2};
+	unsigned len = (unsigned)must_compile(&spec);
+	int fds[2], r = 0;
+
+	if (skip_without("ebpf"))
+		return;
+	(void)open_group("127.0.0.1", 2, fds);
+	ck_assert_int_eq(sigaction(SIGALRM, &action, NULL), 0);
+	ck_assert_int_eq(setitimer(ITIMER_REAL, &often, NULL), 0);
+	while (r == 0 && alarms < ALARMS)
+		r = ebpf_attach(fds[0], code, len);
+	ck_assert_int_eq(setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL), 0);
+	ck_assert_msg(r == 0, "%s", strerror(-r));
+	close_fds(fds, 2);
 }
 END_TEST
 
@@ -903,6 +939,7 @@ main(void)
 	tcase_add_test(t, r6_random_is_even_over_the_targets_and_nowhere_else);
 	tcase_add_loop_test(t, successive_connections_meet_different_sockets, 0, 2 * (int)KINDS);
 	tcase_add_test(t, r5_ebpf_sends_each_source_where_the_classic_program_did);
+	tcase_add_test(t, a_signal_does_not_fail_an_ebpf_program);
 	tcase_add_loop_test(t, r3_names_reach_their_sockets_80_of_80, 0, 2 * (int)KINDS);
 	tcase_add_loop_test(t, names_that_do_not_exist_follow_the_table, 0, (int)KINDS);
 	tcase_add_test(t, a_mark_counts_only_in_a_local_syn);

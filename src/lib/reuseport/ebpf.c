@@ -222,6 +222,7 @@ load(const struct bpf_insn *code, unsigned len, unsigned type, unsigned attach_t
 {
 	static const char license[] = "ISC";
 	union bpf_attr attr;
+	int r;
 
 	memset(&attr, 0, sizeof(attr));
 	attr.prog_type = type;
@@ -229,7 +230,11 @@ load(const struct bpf_insn *code, unsigned len, unsigned type, unsigned attach_t
 	attr.insns = (uint64_t)(uintptr_t)code;
 	attr.insn_cnt = len;
 	attr.license = (uint64_t)(uintptr_t)license;
-	return bpf(BPF_PROG_LOAD, &attr);
+	/* The verifier reports a pending signal as EAGAIN, and SA_RESTART does not cover that. */
+	do
+		r = bpf(BPF_PROG_LOAD, &attr);
+	while (r == -EAGAIN);
+	return r;
 }
 
 static bool
