@@ -545,6 +545,27 @@ START_TEST(n6_stale_socket_of_the_apps_user_is_replaced)
 }
 END_TEST
 
+/* uvicorn with several workers binds first, and listens only once the app has loaded. */
+START_TEST(n6_bound_socket_of_the_apps_user_is_left_alone)
+{
+	struct listen_spec spec = unix_at(in_dir("web.sock"));
+	struct sockaddr_un address;
+	int fd, bound;
+
+	if (skip_without("users"))
+		return;
+	bound = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	ck_assert_int_eq(unixsock_address(spec.path, &address), 0);
+	ck_assert_int_eq(bind(bound, (const struct sockaddr *)&address, sizeof(address)), 0);
+	ck_assert_int_eq(chown(spec.path, NOBODY, NOBODY), 0);
+	spec.user = NOBODY;
+	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -EADDRINUSE);
+	fd_close(&bound);
+	(void)must_open(&spec, 1, &fd);
+	fd_close(&fd);
+}
+END_TEST
+
 START_TEST(n6_live_socket_is_left_alone)
 {
 	struct listen_spec spec = unix_at(in_dir("web.sock"));
@@ -820,6 +841,7 @@ main(void)
 	tcase_add_test(t, n6_stale_socket_file_is_replaced);
 	tcase_add_test(t, n6_stale_socket_of_the_configured_owner_is_replaced);
 	tcase_add_test(t, n6_stale_socket_of_the_apps_user_is_replaced);
+	tcase_add_test(t, n6_bound_socket_of_the_apps_user_is_left_alone);
 	tcase_add_test(t, n6_live_socket_is_left_alone);
 	tcase_add_test(t, x1_symlink_refused);
 	tcase_add_test(t, x1_other_files_are_never_removed);

@@ -155,26 +155,20 @@ unixsock_connect(const char *path)
 
 /* There is no connectat(), so this goes through /proc. */
 static bool
-is_live_in(int dir, const struct unixsock_spec *spec)
+is_live_in(int dir, const char *path, int type)
 {
 	char pinned[sizeof(((struct sockaddr_un *)0)->sun_path)];
-	int len = snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(spec->path));
+	int len = snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(path));
 	bool can_pin = len < (int)sizeof(pinned) && access("/proc/self/fd", F_OK) == 0;
 
-	return unixsock_is_live(can_pin ? pinned : spec->path, spec->type & (SOCK_STREAM | SOCK_DGRAM));
-}
-
-/* A program that binds the path itself makes the file its user's. */
-static bool
-is_expected_owner(const struct unixsock_spec *spec, uid_t owner)
-{
-	return owner == geteuid() || owner == spec->uid || (spec->user != 0 && owner == spec->user);
+	return unixsock_is_live(can_pin ? pinned : path, type);
 }
 
 static int
 remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 {
 	const char *name = path_base(spec->path);
+	int probe_type = spec->type & (SOCK_STREAM | SOCK_DGRAM);
 	struct stat st;
 
 	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) < 0)
@@ -186,11 +180,17 @@ remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 		    S_ISLNK(st.st_mode)   ? "a symbolic link"
 		    : S_ISDIR(st.st_mode) ? "a directory"
 		                          : "a file");
-	if (!is_expected_owner(spec, st.st_uid))
-		return err_set(e, -EPERM,
-		    "%s: a socket owned by uid %u already exists; remove it or choose another path",
-		    spec->path, (unsigned)st.st_uid);
-	if (spec->test_live && is_live_in(dir, spec))
+	if (st.st_uid != geteuid() && st.st_uid != spec->uid) {
+		/* A program that binds the path itself makes the file its user's. */
+		if (spec->user == 0 || st.st_uid != spec->user)
+			return err_set(e, -EPERM,
+			    "%s: a socket owned by uid %u already exists; remove it or choose another path",
+			    spec->path, (unsigned)st.st_uid);
+		/* Another server of that user may have bound it, and still be loading. Such a socket
+		 * refuses a stream, but gives a datagram EPROTOTYPE. */
+		probe_type = SOCK_DGRAM;
+	}
+	if (spec->test_live && is_live_in(dir, spec->path, probe_type))
 		return err_set(e, -EADDRINUSE,
 		    "%s: another process is listening on it; stop it or choose another path",
 		    spec->path);
