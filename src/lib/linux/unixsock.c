@@ -186,8 +186,8 @@ remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 			return err_set(e, -EPERM,
 			    "%s: a socket owned by uid %u already exists; remove it or choose another path",
 			    spec->path, (unsigned)st.st_uid);
-		/* Another server of that user may have bound it, and still be loading. Such a socket
-		 * refuses a stream, but gives a datagram EPROTOTYPE. */
+		/* Another server of that user may be between bind() and listen(). A stream probe
+		 * would mistake its socket for a stale one; a datagram probe gets EPROTOTYPE. */
 		probe_type = SOCK_DGRAM;
 	}
 	if (spec->test_live && is_live_in(dir, spec->path, probe_type))
