@@ -131,7 +131,7 @@ open_member(int fd, int backlog, int *ret_fd)
 static bool
 wait_length(int fd, unsigned wanted)
 {
-	unsigned len, limit;
+	unsigned len = 0, limit;
 
 	for (int ms = 0; queue_length(fd, &len, &limit) == 0; ms++) {
 		if (len >= wanted)
@@ -156,7 +156,7 @@ try_flush(int fds[TRIAL_MEMBERS], int conns[TRIAL_CONNS])
 	    .targets = &first, .targets_len = 1, .sockets = TRIAL_MEMBERS};
 	const struct sockaddr_in a = {
 	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	unsigned len, limit;
+	unsigned len = 0, limit;
 	int one = 1;
 
 	fds[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
