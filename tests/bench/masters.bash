@@ -4,6 +4,7 @@
 #			WAY is bare (brood start), listen (brood start -l) or file (brood start -c)
 #			gunicorn is one brood worker with four workers of its own, as the manuals advise
 #	cluster		the Node program under a minimal primary that uses the cluster module
+#	cluster_none	the same with SCHED_NONE, so that the workers accept from one shared socket
 #	pm2		the Node program in PM2's cluster mode; only if pm2 is in PATH
 #	gunicorn	a WSGI app with gunicorn's default workers
 #
@@ -41,6 +42,10 @@ start_row() {
 	case $1 in
 	cluster)
 		WORKERS=4 APP=http node primary.cjs &
+		MASTER=$!
+		;;
+	cluster_none)
+		NODE_CLUSTER_SCHED_POLICY=none WORKERS=4 APP=http node primary.cjs &
 		MASTER=$!
 		;;
 	gunicorn)
