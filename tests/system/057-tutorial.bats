@@ -28,7 +28,7 @@ teardown() {
 	run -3 brood status
 }
 
-@test "README.md: the libbrood server" {
+@test "libbrood(3)" {
 	need pkg-config
 	# The page expects an installed library. These wrappers point it at the build tree.
 	cat > "$T/bin/cc" <<- END
@@ -43,9 +43,7 @@ teardown() {
 	chmod +x "$T/bin/cc" "$T/bin/pkg-config"
 	hash -r
 	install -D "$top_builddir/contrib/brood.pc" .local/lib/pkgconfig/brood.pc
-	# The example has a port of its own, so that a reader can leave it running.
-	sed 's/8081/8080/' "$top_srcdir/README.md" > README.md
-	top_srcdir=$PWD follow_page README.md libbrood
+	follow_page libbrood.3
 	retry_until 30 page_prints 'brood history' 'SIGHUP.* reload .* ok'
 	[ "$(get /)" = hello ]
 }
