@@ -431,6 +431,17 @@ judge_rollback(struct sim *s)
 	s->releases.rollback = 0;
 }
 
+/* A failure on probation would bring back the release that the operator is escaping. */
+static void
+check_no_probation(struct sim *s, const struct app *a)
+{
+	const struct rollout *r = &a->rollout;
+
+	if (r->state == ROLLOUT_FORWARD && a->ops->step.undoes && r->hold == HOLD_RUNS &&
+	    r->to->canary == 0)
+		wrong(s, "a rollback is on probation");
+}
+
 void
 releases_note_action(struct sim *s, const struct action *a)
 {
@@ -488,6 +499,7 @@ check_releases(struct sim *s, const struct event *ev)
 	for (const struct app *a = s->core->apps; a; a = a->next) {
 		check_rejected(s, a);
 		check_other_release(s, a);
+		check_no_probation(s, a);
 	}
 	check_newest(s);
 	if (s->rolls_back && w->replies > 0 && s->twin.steps % OLD_SNAPSHOT_EVERY == 0 &&

@@ -43,9 +43,13 @@ plan_responses(struct sim *s, int i)
 }
 
 static bool
-is_on_trial(const struct rollout *r)
+is_on_trial(const struct app *a)
 {
-	return r->state == ROLLOUT_FORWARD && (r->to->canary > 0 || r->to->conf->probation_ms > 0);
+	const struct rollout *r = &a->rollout;
+
+	if (r->state != ROLLOUT_FORWARD)
+		return false;
+	return r->to->canary > 0 || (r->to->conf->probation_ms > 0 && !a->ops->step.undoes);
 }
 
 static bool
@@ -73,9 +77,8 @@ note_traffic(struct trial_watch *t, const struct worker *w, unsigned n, bool is_
 static void
 check_verdict(struct sim *s, struct trial_watch *t, const struct app *a)
 {
-	if (s->has_outages || s->stood || !is_on_trial(&a->rollout) || !t->to ||
-	    !is_broken(t->to) || is_broken(t->from) || t->of_new.all < PLENTY ||
-	    t->from->responses < PLENTY)
+	if (s->has_outages || s->stood || !is_on_trial(a) || !t->to || !is_broken(t->to) ||
+	    is_broken(t->from) || t->of_new.all < PLENTY || t->from->responses < PLENTY)
 		return;
 	if (t->obvious_at == 0)
 		t->obvious_at = s->now;
@@ -90,7 +93,7 @@ report_responses(struct sim *s, int i)
 	const struct worker *w = core_find_worker(s->core, p->worker);
 	struct event ev = event_of(EVENT_REQUESTS, p->worker);
 	struct trial_watch *t = &s->trials[app_index(s, p->app)];
-	bool is_outage = s->has_outages && w && is_on_trial(&w->app->rollout);
+	bool is_outage = s->has_outages && w && is_on_trial(w->app);
 	unsigned n = w && gets_traffic(s, w) && !is_stuck(p) ? 20 + rnd_aside(s, 100) : 0;
 	unsigned per_mille = is_broken(p->launch) ? 800 : is_outage ? 600 : 5;
 	const struct app *a;
@@ -99,7 +102,7 @@ report_responses(struct sim *s, int i)
 		p->responses.errors += rnd_aside(s, 1000) < per_mille;
 	p->responses.all += n;
 	p->launch->responses += n;
-	if (w && is_on_trial(&w->app->rollout))
+	if (w && is_on_trial(w->app))
 		note_traffic(t, w, n, is_outage);
 	ev.requests.n = p->responses.all;
 	ev.requests.errors = p->responses.errors;
