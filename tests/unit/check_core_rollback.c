@@ -4,6 +4,7 @@
  */
 #include <limits.h>
 
+#include "broodd/core/deploy/proof.h"
 #include "core_support.h"
 
 static struct core_target target;
@@ -303,6 +304,25 @@ START_TEST(rollback_rolls_out_the_generation_before)
 	gets_up(6);
 	ck_assert_uint_eq(find(ACTION_REPLY)->reply.request, 9);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+	ck_assert_uint_eq(core->apps->generation->number, 1);
+}
+END_TEST
+
+START_TEST(rollback_has_no_probation)
+{
+	conf.probation_ms = 5000;
+	app_serves();
+	roll_out();
+	later(5 * SEC);
+	operate(EVENT_ROLLBACK, 9);
+	is_intact(true);
+	gets_up(5);
+	ck_assert(!proof_is_pending(core->apps, core->apps->rollout.to));
+	gets_up(6);
+	ck_assert_ptr_nonnull(find(ACTION_REPLY));
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+	exited(6, 0, SIGSEGV);
+	ck_assert_ptr_null(find(ACTION_VERIFY));
 	ck_assert_uint_eq(core->apps->generation->number, 1);
 }
 END_TEST
@@ -607,6 +627,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, rollout_fails_if_a_new_worker_dies_again_and_again);
 	tcase_add_test(t, canary_that_dies_is_replaced_by_the_old_generation);
 	tcase_add_test(t, rollback_rolls_out_the_generation_before);
+	tcase_add_test(t, rollback_has_no_probation);
 	tcase_add_test(t, rollback_needs_the_old_files);
 	tcase_add_test(t, rollback_takes_a_rollout_back_that_is_under_way);
 	tcase_add_test(t, number_of_workers_follows_the_load);
