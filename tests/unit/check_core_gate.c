@@ -559,6 +559,61 @@ START_TEST(crashes_of_a_rejected_release_do_not_count_against_the_running_one)
 }
 END_TEST
 
+/* Starts three workers of a program whose command names a UNIX socket. */
+static void
+start_on_unix_socket(void)
+{
+	struct core_target t = target(INTERCEPTED, 0);
+
+	t.workers = 3;
+	t.plan.expects_unix_bind = true;
+	conf.ready = READY_NOTIFY;
+	configure_as(t, 0, 0);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
+	spawned(1);
+}
+
+START_TEST(the_others_start_when_the_first_worker_on_a_unix_socket_is_ready)
+{
+	start_on_unix_socket();
+	later(300 * MS);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 0);
+	gets_ready(1, READY_BY_NOTIFY);
+	later(0);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 2);
+}
+END_TEST
+
+START_TEST(the_others_wait_at_most_two_seconds_for_it)
+{
+	start_on_unix_socket();
+	later(2 * SEC - 1);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 0);
+	later(1);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 2);
+}
+END_TEST
+
+START_TEST(workers_wait_again_only_if_the_program_did_open_a_unix_socket)
+{
+	struct event listens = {.kind = EVENT_LISTENS};
+
+	listens.listens.address = _i ? "unix:/run/web.sock" : "tcp:*:80";
+	start_on_unix_socket();
+	later(2 * SEC);
+	spawned(2);
+	spawned(3);
+	for (listens.worker = 1; listens.worker <= 3; listens.worker++) {
+		take(&listens);
+		gets_ready(listens.worker, READY_BY_NOTIFY);
+	}
+	for (worker_id id = 1; id <= 3; id++)
+		exited(id, 0, SIGKILL);
+	/* The first two were replaced while another still served. */
+	ck_assert_uint_eq(core->pending_spawns, _i ? 2 : 3);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -590,6 +645,10 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);
 	tcase_add_test(tc, requests_that_kill_starting_workers_do_not_lengthen_the_delay);
 	tcase_add_test(tc, crashes_of_a_rejected_release_do_not_count_against_the_running_one);
+	tcase_add_test(tc, the_others_start_when_the_first_worker_on_a_unix_socket_is_ready);
+	tcase_add_test(tc, the_others_wait_at_most_two_seconds_for_it);
+	tcase_add_loop_test(
+	    tc, workers_wait_again_only_if_the_program_did_open_a_unix_socket, 0, 2);
 }
 
 int

@@ -61,6 +61,9 @@ struct socket_plan {
 	/* The app asks for steering, which this system cannot do, so its workers share each TCP socket. */
 	bool lacks_steering;
 	bool has_unix_socket; /* `listen` names one, and no worker can be steered away from that */
+	/* The command suggests that the program binds a UNIX socket, which `listen` does not name and the
+	 * master will take over. */
+	bool expects_unix_bind;
 
 	/* Startup settings of a worker */
 	bool inherits; /* the sockets of `listen` and `offer` are descriptors 3 and up */

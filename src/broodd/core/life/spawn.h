@@ -1,18 +1,27 @@
 /*
  * spawn: how a worker gets its process. A worker is idle until then. If the system has none to give, the worker
  * waits and asks again (shortage.c).
+ *
+ * Workers that create the same UNIX socket at the same time can leave it with the wrong mode: uvicorn keeps the mode
+ * of a file that it finds, even if another worker has yet to call chmod(). So if no worker serves, the first one
+ * gets a head start. That is limited to CORE_HEAD_START_MS, because workers may wait for each other while they load.
  */
 #ifndef BROOD_CORE_SPAWN_H
 #define BROOD_CORE_SPAWN_H
 
 #include <sys/types.h>
 
+struct app;
 struct event;
 struct worker;
 
+/* Calls spawn_request() for a new worker, at once or after the first worker's head start. */
+void spawn_begin(struct worker *w);
+/* Ends that head start. Call this when a worker of the app has become ready. */
+void spawn_end_head_start(struct app *a);
 /* Asks the master for a process. The answer is EVENT_SPAWNED or EVENT_SPAWN_FAILED. */
 void spawn_request(struct worker *w);
-/* The time has come to ask once more, after a shortage. Frees w if the slot goes on without it. */
+/* Asks for the process after a head start or a shortage. Frees w if the slot goes on without it. */
 void spawn_on_timer(struct worker *w);
 
 /* EVENT_SPAWNED */

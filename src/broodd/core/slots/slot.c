@@ -19,6 +19,7 @@
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/life/requirement.h"
+#include "broodd/core/life/spawn.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
@@ -307,6 +308,7 @@ slot_on_ready(struct slot *s, struct worker *w)
 		backoff_on_ready(&s->backoff);
 	slot_set_state(s, SLOT_SERVING, w->reason);
 	settle_early(s);
+	spawn_end_head_start(s->app);
 	app_elect(s->app);
 }
 
