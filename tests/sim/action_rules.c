@@ -102,6 +102,23 @@ judge_room(struct sim *s, const struct action *a)
 }
 
 void
+judge_head_start(struct sim *s, const struct action *a)
+{
+	const struct worker *w = core_find_worker(s->core, a->worker);
+
+	if (!w->generation->plan.expects_unix_bind || w->app->kind != KIND_UNKNOWN)
+		return;
+	if (w->since_us < s->now) /* it has waited */
+		return;
+	for (unsigned i = 0; i < w->app->slots_len; i++) {
+		const struct worker *other = w->app->slots[i]->current;
+
+		if (other && other->id < w->id && other->spawn.pending)
+			wrong(s, "two workers race to create a UNIX socket");
+	}
+}
+
+void
 judge_vacancy(struct sim *s, const struct action *a, const struct launch *l)
 {
 	const struct worker *w = core_find_worker(s->core, a->worker);

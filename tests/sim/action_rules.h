@@ -20,6 +20,9 @@ void judge_number(struct sim *s, const struct action *a, const struct launch *l)
 /* A worker does not start while leftover processes of its predecessor may hold its port. */
 void judge_room(struct sim *s, const struct action *a);
 
+/* In a first start, a worker that may create a UNIX socket does not start right beside another. */
+void judge_head_start(struct sim *s, const struct action *a);
+
 /* A job, such as a bot or the consumer of a queue, must not run twice at a time. The core may have
  * learned the kind of the app only after the start, in the same step. */
 void judge_vacancy(struct sim *s, const struct action *a, const struct launch *l);

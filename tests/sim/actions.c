@@ -44,6 +44,7 @@ on_spawn(struct sim *s, const struct action *a)
 	judge_restart(s, a);
 	judge_room(s, a);
 	judge_run(s, a);
+	judge_head_start(s, a);
 	if (l)
 		judge_time(s, a, l);
 	if (l)
