@@ -598,6 +598,8 @@ const cases = {
 			return lives({});
 		},
 	},
+	// A worker runs without an addon that its Node.js cannot load, so no other case would fail.
+	'11 the addon takes the stack of a blocked worker': { life: 'blocked', run: () => lives({}) },
 	'11 an ES module': { file: 'module.mjs', serves: true },
 	'11 a shell that becomes node': { shell: true, serves: true },
 };
@@ -608,6 +610,9 @@ async function lives({ timer, exclusive, how }) {
 		if (request.url === '/leave') {
 			response.end('leaving');
 			response.on('finish', () => leave(how));
+		} else if (request.url === '/block') {
+			blockUntilReleased();
+			response.end('released');
 		} else if (request.url === '/slow') {
 			note('slow', true);
 			until('the server is closed', () => !server.listening)
@@ -620,6 +625,14 @@ async function lives({ timer, exclusive, how }) {
 	if (timer)
 		setInterval(() => {}, 1000);
 	await listen(server, exclusive ? { port, exclusive: true } : { port });
+}
+
+function blockUntilReleased() {
+	const cell = new Int32Array(new SharedArrayBuffer(4));
+
+	note('blocked', true);
+	while (!fs.existsSync(fileOf('release', slot)))
+		Atomics.wait(cell, 0, 0, 20);
 }
 
 function leave(how) {

@@ -233,6 +233,24 @@ const lives = {
 			return /^pid/.test(now) && now !== before;
 		});
 	},
+	async blocked(master, app) {
+		const answer = get(app.port, '/block'), deadline = Date.now() + 60000;
+		const frame = /blockUntilReleased \(.*cases\.cjs:\d+\)/;
+		let stack = '';
+
+		await hasNote(app, 'blocked');
+		// On a busy machine, the command may give up before the worker has responded.
+		while (!frame.test(stack) && Date.now() < deadline) {
+			try {
+				stack = master.brood('stack', app.id);
+			} catch (error) {
+				stack = error.stdout + error.stderr;
+			}
+		}
+		fs.writeFileSync(path.join(app.out, 'release.0'), '');
+		assert.match(stack, frame);
+		assert.equal(await answer, 'released');
+	},
 	async pm2(master, app) {
 		master.brood('reload', app.id);
 		await hasNote(app, 'signal');
