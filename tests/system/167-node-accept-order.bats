@@ -9,8 +9,8 @@ teardown() {
 	common_teardown
 }
 
-# start_blocked COMMAND [KEY]: starts one worker, and blocks it with a request until first.hold is removed
-start_blocked() {
+# start_worker COMMAND [KEY]
+start_worker() {
 	need node curl openssl
 	cd "$T" || return
 	cp "$BATS_TEST_DIRNAME/programs/accept-order.cjs" .
@@ -34,10 +34,20 @@ TLS_PORT = $TLS_PORT
 END
 	start_master
 	retry_until 30 has_recorded listening
+}
+
+# Blocks the worker with a request until first.hold is removed.
+block_worker() {
 	touch first.hold slow.hold
 	CLIENTS=()
 	ask "http://127.0.0.1:$PORT/first"
 	retry_until 20 has_recorded first
+}
+
+# start_blocked COMMAND [KEY]
+start_blocked() {
+	start_worker "$@"
+	block_worker
 }
 
 has_recorded() {
@@ -52,6 +62,10 @@ ask() {
 	CLIENTS+=("$!")
 	PIDS+=("$!")
 	retry_until 20 grep -qs '^> GET\|Client hello' "$trace"
+}
+
+has_accepted() {
+	[ "$(grep -cx accept order)" -ge "$1" ]
 }
 
 ask_everywhere() {
@@ -103,6 +117,17 @@ survives_reload_in_mid_turn() {
 
 @test "the client behind a slow request stays in the queue" {
 	start_blocked "node accept-order.cjs"
+	leaves_next_client_queued "http://127.0.0.1:$PORT"
+}
+
+# These clients send nothing, so they cause no long turn, and use up ORDERED_MAX of addon.c.
+@test "that client also stays queued after many others" {
+	start_worker "node accept-order.cjs"
+	for _ in {1..40}; do
+		: <> "/dev/tcp/127.0.0.1/$PORT"
+	done
+	retry_until 20 has_accepted 40
+	block_worker
 	leaves_next_client_queued "http://127.0.0.1:$PORT"
 }
 
