@@ -390,6 +390,10 @@ need() {
 		fi
 		skip "$program is not installed"
 	done
+	if [[ -n ${TEST_NODE_VERSION:-} && " $* " == *" node "* && $(node --version) != "$TEST_NODE_VERSION" ]]; then
+		echo "$(command -v node) is not Node.js $TEST_NODE_VERSION, which this run is meant to test" >&2
+		return 1
+	fi
 }
 
 need_facility() {
