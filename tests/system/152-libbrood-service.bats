@@ -111,7 +111,7 @@ refuses() {
 	touch "$T/broken"
 	run -1 ctl reload --canary 1 --hold 1h web
 	kill "$SPAWNED"
-	[[ $output == *"5xx rate"* ]]
+	[[ ${lines[-1]} == *" failed ("*"the 5xx rate rose from "*"% to "*"%); "* ]]
 }
 
 @test "the program's own port comes before the offered one" {

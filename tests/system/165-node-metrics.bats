@@ -184,7 +184,7 @@ traffic() {
 	old=$(worker 1)
 	echo 500 > "$T/status"
 	run -1 ctl reload --canary 1 --hold 1h web
-	[[ $output == *"the 5xx rate rose from 0.0% (0 of "*") to 100.0% ("*"brood resume web"* ]]
+	[[ $output == *"the 5xx rate rose from 0.0% to 100.0% (0 of "*"brood resume web"* ]]
 	slot_is 0 .drained true
 	[ "$(worker 1)" = "$old" ]
 	echo 200 > "$T/status"

@@ -116,7 +116,7 @@ START_TEST(the_reason_has_both_rates)
 	start_canary();
 	ck_assert(!survives(200, 62));
 	ck_assert_str_eq(
-	    rollout()->reason, "the 5xx rate rose from 0.2% (3 of 1500) to 31.0% (62 of 200)");
+	    rollout()->reason, "the 5xx rate rose from 0.2% to 31.0% (3 of 1500, then 62 of 200)");
 }
 END_TEST
 
