@@ -212,6 +212,22 @@ START_TEST(a_drain_that_times_out_logs_what_it_was_waiting_for)
 }
 END_TEST
 
+START_TEST(only_a_drain_without_a_unix_socket_is_advised_to_wait_longer)
+{
+	static const char *const addresses[] = {"tcp:*:80", ADDRESS_UNIX};
+	static const char *const advice[] = {"raise stop_timeout", "set drain = self"};
+
+	app_is_up(1);
+	take(&(struct event){.kind = EVENT_LISTENS, .worker = 1, .listens.address = addresses[_i]});
+	take(&(struct event){.kind = EVENT_STOP, .app = "web", .request = 9});
+	simple(EVENT_EMPTIED, 1);
+	ck_assert_int_eq(core_find_worker(core, 1)->step, LEAVE_QUIET);
+	later(3 * SEC);
+	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, advice[_i]));
+	ck_assert_ptr_null(strstr(find(ACTION_NOTE)->text, advice[!_i]));
+}
+END_TEST
+
 START_TEST(drain_self_needs_no_quiet)
 {
 	conf.drain = DRAIN_SELF;
@@ -1208,6 +1224,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, replacement_is_tried_on_the_twin_and_gets_everything_at_one_instant);
 	tcase_add_test(t, leading_out_is_bounded_by_stop_timeout);
 	tcase_add_loop_test(t, a_drain_that_times_out_logs_what_it_was_waiting_for, 0, 2);
+	tcase_add_loop_test(t, only_a_drain_without_a_unix_socket_is_advised_to_wait_longer, 0, 2);
 	tcase_add_test(t, drain_self_needs_no_quiet);
 	tcase_add_test(t, dead_worker_is_followed_by_one_on_the_same_seat);
 	tcase_add_test(t, worker_that_dies_while_its_replacement_boots_has_a_successor_on_its_seat);
