@@ -495,3 +495,34 @@ END
 @test "a Node.js app may also delete a socket file that listen names" {
 	survives_own_unlink -l "unix:$T/app.sock"
 }
+
+# Otherwise the master restores a file only after a pause of a second, which allows too few repairs.
+@test "the file that a Node.js worker deletes as it starts or leaves is back at once" {
+	need node
+	cat > app.js << 'END'
+const fs = require("fs"), path = `${__dirname}/app.sock`;
+function remove(when) {
+	fs.rmSync(path, {force: true});
+	const began = Date.now();
+	for (let i = 0; i < 60; i++) {
+		while (!fs.existsSync(path) && Date.now() < began + 20000);
+		if (!fs.existsSync(path)) return;
+		fs.rmSync(path);
+	}
+	fs.writeFileSync(when, "");
+}
+if (fs.existsSync("serving")) remove("started");
+process.on("exit", () => process.env.BROOD_SLOT === "1" && remove("left"));
+require("http").createServer((q, r) => r.end(`${process.pid}`)).listen(path);
+END
+	brood start -a web -n 2 --set stop_timeout=60s app.js
+	ctl scale web 1
+	retry_until 60 left_all
+	[ -e left ]
+	ctl upgrade
+	touch serving
+	ctl reload
+	[ -e started ]
+	retry_until 20 is_served
+	ctl shutdown
+}

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "lib/conf/conf.h"
+#include "broodd/intercept/unixserver.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/worker/overlap.h"
@@ -101,7 +102,7 @@ named_listener(struct loop *l, struct launch *la, const struct proc *p, const st
 		return find_by_fd(la, q, ret);
 	*ret = find_named(la, q, p);
 	if (*ret) {
-		listener_keep_file(*ret);
+		unixserver_keep_file(l, *ret);
 		return 0;
 	}
 	/* Two servers may share an open listener, as they do with the option reusePort. An address
@@ -115,6 +116,6 @@ named_listener(struct loop *l, struct launch *la, const struct proc *p, const st
 		return 0;
 	r = ports_open(p, q, ret, e);
 	if (r == 0)
-		listener_keep_file(*ret);
+		unixserver_keep_file(l, *ret);
 	return r;
 }
