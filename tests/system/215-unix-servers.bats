@@ -455,6 +455,7 @@ END
 			touch "$NAME/current/jealous"
 			printf '%s\n' '[app:web]' "command = $command" 'workers = 1' > "$NAME/current/brood.conf"
 			(cd "$NAME/current" && ctl deploy)
+			[ "$(count_release_warnings)" = 0 ]
 			retry_until 30 left_all
 			rm -rf "$NAME/releases/$((n - 1))"
 			[ $n != 2 ] || ctl upgrade
@@ -524,5 +525,48 @@ END
 	ctl reload
 	[ -e started ]
 	retry_until 20 is_served
+	ctl shutdown
+}
+
+# deploy_release N [KEY...]: app.py binds app.sock through the link, in the directory of a new release.
+deploy_release() {
+	mkdir -p "releases/$1"
+	sed "s,\"app.sock\",\"$T/current/app.sock\"," app.py > "releases/$1/app.py"
+	ln -sfn "releases/$1" current
+	printf '%s\n' '[app:web]' 'command = python3 app.py' 'directory = current' 'workers = 2' "${@:2}" > brood.conf
+	ctl deploy
+}
+
+count_release_warnings() {
+	ctl events | grep -c 'app.sock is inside the release' || true
+}
+
+@test "a socket inside a release is known by its real path, and draws one warning" {
+	run -0 deploy_release 1
+	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
+	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/releases/1/app.sock" ]
+	ctl reload
+	ctl upgrade
+	ctl reload
+	[ "$(count_release_warnings)" = 1 ]
+	ctl shutdown
+}
+
+@test "a path of listen that is inside a release draws that warning too" {
+	run -0 deploy_release 1 "listen = unix:$T/current/app.sock"
+	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
+	ctl reload
+	[ "$(count_release_warnings)" = 1 ]
+	ctl shutdown
+}
+
+@test "a socket behind a link that is no release link keeps its spelling, and draws no warning" {
+	mkdir disk
+	ln -s disk srv
+	sed "s,\"app.sock\",\"$T/srv/app.sock\"," app.py > disk/app.py
+	printf '%s\n' '[app:web]' 'command = python3 app.py' 'directory = srv' 'workers = 1' > brood.conf
+	ctl deploy
+	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/srv/app.sock" ]
+	[ "$(count_release_warnings)" = 0 ]
 	ctl shutdown
 }
