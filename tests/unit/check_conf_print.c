@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
+#include "lib/cmdline/known.h"
 #include "lib/conf/confparts.h"
 #include "seed.h"
 
@@ -127,6 +128,116 @@ START_TEST(every_key_prints_back)
 	str_addf(&text, "%s\n", lines[_i]);
 	assert_prints_back(text.data);
 	str_free(&text);
+}
+END_TEST
+
+/* These facts follow from whether a key was written, so its value does not show them. copies_chosen
+ * is not among them: `workers` is always printed, which only silences a piece of advice. */
+static void
+assert_same_choices(const struct conf_app *a, const struct conf_app *b, const char *text)
+{
+#define ASSERT_SAME(member) ck_assert_msg(a->member == b->member, #member " differs after\n%s", text)
+	ASSERT_SAME(restart_limit_unset);
+	ASSERT_SAME(ready_timeout_unset);
+	ASSERT_SAME(max_generations_unset);
+	ASSERT_SAME(orphans_set);
+	ASSERT_SAME(log_err_set);
+	ASSERT_SAME(one_worker);
+	ASSERT_SAME(is_service);
+	ASSERT_SAME(proof_ms);
+	ASSERT_SAME(listen_none);
+	ASSERT_SAME(may_be_server);
+	ASSERT_SAME(server_workers);
+	ASSERT_SAME(splits_data);
+#undef ASSERT_SAME
+}
+
+/* Returns false if the setting is not valid for the app that `head` begins. */
+static bool
+check_setting(const char *head, const char *key, const char *value)
+{
+	struct str text = {0}, printed = {0}, keys = {0};
+	struct conf_errors errs = {0};
+	struct conf *first = NULL, *again;
+	bool is_valid;
+
+	str_addf(&text, "[app:web]\n%s\n%s = %s\n", head, key, value);
+	is_valid = load(text.data, &first, &errs) == 0;
+	if (is_valid) {
+		conf_print(first, false, true, &printed);
+		again = must_load(printed.data);
+		if (conf_app_diff(first->apps[0], again->apps[0], &keys) > 0)
+			ck_abort_msg("%s differs after\n%s", keys.data, text.data);
+		assert_same_choices(first->apps[0], again->apps[0], text.data);
+		conf_unref(again);
+	}
+	conf_unref(first);
+	conf_errors_free(&errs);
+	str_free(&text);
+	str_free(&printed);
+	str_free(&keys);
+	return is_valid;
+}
+
+/* Sets each key to its general default, which the printer likes to omit, and to its other values. */
+static void
+check_every_setting(const char *head)
+{
+	size_t valid = 0;
+
+	for (const struct key *key = schema; key < schema + schema_len; key++) {
+		if (key->section != SECTION_APP)
+			continue;
+		if (key->def)
+			valid += check_setting(head, key->name, key->def);
+		if (key->sample)
+			valid += check_setting(head, key->name, key->sample);
+		for (const char *const *choice = key->choices; choice && *choice; choice++)
+			valid += check_setting(head, key->name, *choice);
+	}
+	ck_assert_msg(valid > schema_len / 2, "only %zu settings are valid after %s", valid, head);
+}
+
+/* Appends a name that matches the pattern, such as php-fpm0 for php-fpm[0-9]*. */
+static void
+add_matching_name(struct str *out, const char *pattern)
+{
+	const char *set = strchr(pattern, '[');
+
+	str_add_n(out, pattern, strcspn(pattern, "[*"));
+	if (set)
+		str_add_char(out, set[1]);
+}
+
+START_TEST(every_setting_of_a_known_server_prints_back)
+{
+	const struct known_server *server;
+
+	for (size_t i = 0; (server = known_server_at(i)); i++) {
+		struct str name = {0}, head = {0};
+
+		add_matching_name(&name, server->name);
+		ck_assert_ptr_eq(known_server_find((char *[]){name.data, NULL}, false), server);
+		str_addf(&head, "command = %s", name.data);
+		check_every_setting(head.data);
+		str_free(&name);
+		str_free(&head);
+	}
+}
+END_TEST
+
+/* Each of these changes the defaults of other keys. */
+static const char *const heads[] = {"command = app", "command = app\ncompat = pm2",
+    "command = app\ncompat = einhorn\nlisten = *:80", "command = app\nmode = single",
+    "command = app\nmode = plain", "command = app\nmode = plain\nlisten = *:80",
+    "command = app\nschedule = @daily", "command = app\nmax_surge = 1",
+    "command = app\nlog = file:/l", "command = app\nready = uptime:2s",
+    "command = env A=b uwsgi", "command = sh -c 'exec uwsgi'",
+    "command = postgres\nmode = cluster"};
+
+START_TEST(every_setting_prints_back_whatever_sets_its_default)
+{
+	check_every_setting(heads[_i]);
 }
 END_TEST
 
@@ -473,6 +584,7 @@ int
 main(void)
 {
 	const TTest *const tests[] = {what_needs_a_steered_address_prints_back,
+	    every_setting_of_a_known_server_prints_back,
 	    any_mixture_of_keys_prints_back, values_of_any_bytes_arrive_and_print_back,
 	    secrets_are_not_shown, the_sample_loads_also_with_every_key_turned_on,
 	    every_default_is_written_as_it_prints, the_list_of_keys_has_six_columns,
@@ -485,6 +597,8 @@ main(void)
 	int failed;
 
 	tcase_add_loop_test(t, every_key_prints_back, 0, (int)LINES);
+	tcase_add_loop_test(t, every_setting_prints_back_whatever_sets_its_default, 0,
+	    sizeof(heads) / sizeof(*heads));
 	for (size_t i = 0; i < sizeof(tests) / sizeof(tests[0]); i++)
 		tcase_add_test(t, tests[i]);
 	tcase_set_timeout(t, 300);

@@ -100,3 +100,9 @@ known_server_find(char *const argv[], bool is_script)
 			return &servers[i];
 	return NULL;
 }
+
+const struct known_server *
+known_server_at(size_t index)
+{
+	return index < sizeof(servers) / sizeof(*servers) ? &servers[index] : NULL;
+}

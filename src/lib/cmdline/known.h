@@ -6,6 +6,7 @@
 #define BROOD_CMDLINE_KNOWN_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* How a server that takes LISTEN_FDS unasked is given an address of its own. The lists are fnmatch(3)
  * patterns, and end with NULL. */
@@ -35,5 +36,7 @@ struct known_server {
 
 /* Returns the server that argv[0] is, or NULL. is_script: argv[0] is an interpreter's script. */
 const struct known_server *known_server_find(char *const argv[], bool is_script);
+/* Returns a row of the table, or NULL beyond its end. */
+const struct known_server *known_server_at(size_t index);
 
 #endif
