@@ -94,6 +94,15 @@ has_filter() {
 	retry_until 20 eval '[ "$(app_field .slots[0].worker.beat.requests)" = 1 ]'
 }
 
+@test "nodeOptions in a --config-file apply, and Node.js still gets the preload script" {
+	echo '{"nodeOptions": {"title": "configured"}}' > node.config.json
+	sed -i 's/{execArgv}/{process.title}/' app.js
+	# Node.js 20 has no such option, but passes it on after the script.
+	start_web -- node app.js --experimental-default-config-file
+	[ "$(ask)" = "undefined $(node -p process.title -- --experimental-default-config-file)" ]
+	added_is '' node-preload.cjs
+}
+
 @test "a script that gives NODE_OPTIONS a default keeps it" {
 	# shellcheck disable=SC2016 # for the inner shell
 	start_web -- sh -c 'NODE_OPTIONS=${NODE_OPTIONS:---no-warnings} exec node app.js'

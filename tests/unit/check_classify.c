@@ -287,6 +287,45 @@ START_TEST(variables_are_found_in_scripts_and_env_files)
 }
 END_TEST
 
+#define HAS_OPTIONS "{\"nodeOptions\": {\"permission\": true}}"
+
+static const struct {
+	const char *line, *file, *text;
+	bool has_options;
+} node_configs[] = {
+    {"node --config-file x.js", "node.config.json", HAS_OPTIONS, true},
+    {"node --experimental-default-config-file x.js", "node.config.json", HAS_OPTIONS, true},
+    {"node x.js --experimental-default-config-file", "node.config.json", HAS_OPTIONS, true},
+    {"node --config-file=my.json x.js", "my.json", HAS_OPTIONS, true},
+    {"node --experimental-config-file my.json x.js", "my.json", HAS_OPTIONS, true},
+    {"sh -c 'exec node --config-file x.js'", "node.config.json", HAS_OPTIONS, true},
+    {"node --config-file=my.json x.js", "node.config.json", HAS_OPTIONS, false},
+    {"node x.js", "node.config.json", HAS_OPTIONS, false},
+    /* Node.js applies the other namespaces in any case. */
+    {"node --config-file x.js", "node.config.json", "{\"permission\": {}}", false},
+    /* Many apps have an option of that name. */
+    {"node x.js --config-file my.json", "my.json", "{\"port\": 80}", false},
+    {"node x.js --config-file missing.yml", "my.json", HAS_OPTIONS, false},
+};
+
+START_TEST(options_in_a_node_config_file_count_as_node_options)
+{
+	char directory[] = "/tmp/brood-mentions.XXXXXX";
+	char **argv = split(node_configs[_i].line);
+	const struct mentions_command command = {argv, "", mkdtemp(directory), "/none"};
+	bool has_options, has_preload;
+
+	ck_assert_int_eq(chdir(directory), 0);
+	write_program(node_configs[_i].file, node_configs[_i].text);
+	has_options = mentions_variable(&command, "NODE_OPTIONS");
+	has_preload = mentions_variable(&command, "LD_PRELOAD");
+	ck_assert(unlink(node_configs[_i].file) == 0 && chdir("/") == 0 && rmdir(directory) == 0);
+	ck_assert_msg(has_options == node_configs[_i].has_options, "%s", node_configs[_i].line);
+	ck_assert(!has_preload);
+	free(argv);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -302,6 +341,8 @@ main(void)
 	    t, servers_have_their_own_addresses, 0, sizeof(addresses) / sizeof(*addresses));
 	tcase_add_loop_test(t, variables_are_found_in_scripts_and_env_files, 0,
 	    sizeof(mentions) / sizeof(*mentions));
+	tcase_add_loop_test(t, options_in_a_node_config_file_count_as_node_options, 0,
+	    sizeof(node_configs) / sizeof(*node_configs));
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

@@ -22,7 +22,8 @@ struct mentions_command {
  * do not count. A script or file that cannot be read does, and so does a lack of memory. The shell's
  * syntax is not parsed, so the search follows only paths that are spelled out. In an npm script, a
  * missing environment file does not count. If its name has a variable, the .env* files are searched, and
- * so are those that may match. */
+ * so are those that may match. For NODE_OPTIONS, "nodeOptions" in the file of Node.js's --config-file
+ * counts too. */
 bool mentions_variable(const struct mentions_command *command, const char *name);
 
 #endif
