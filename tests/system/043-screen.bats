@@ -58,6 +58,13 @@ fits() {
 	[ "$scrolled" = 0 ]
 }
 
+# describe and doctor print the paths of brood's own files, and a checkout's path can be wider than the screen.
+run_from_short_path() {
+	mkdir bin
+	cp "$top_builddir"/{brood,broodd,node-*.cjs,.libs/brood-*.so,src/brood-bind/.libs/brood-bind.so} bin/
+	PATH=$T/bin:$PATH
+}
+
 # prints_variables TEXT: the latest worker of shop saw these values of A, B and C
 prints_variables() {
 	[ "$(brood logs -n 1 shop)" = "shop.0 | starting with $1" ]
@@ -76,6 +83,7 @@ prints_variables() {
 
 @test "a start, a bad release and the commands that explain it each fit the screen" {
 	need tmux
+	run_from_short_path
 	fits 0 start -n 2 -- node shop.js
 	[[ $screen == *$'\nshop: 2/2 ready ('*$')\n$' ]]
 	[ "$(wc -l <<< "$screen")" -le 8 ]
