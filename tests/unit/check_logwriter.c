@@ -4,6 +4,7 @@
  */
 #include "sys_support.h"
 
+#include <limits.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/inotify.h>
@@ -25,12 +26,13 @@ static const char *log_path;
 static struct rotation rotation; /* of the next writer; each test has a process of its own */
 
 static void
-start_writer(rlim_t size_limit)
+start_writer_at(const char *name, rlim_t size_limit)
 {
+	static char path[PATH_MAX];
 	struct rlimit limit = {.rlim_cur = size_limit, .rlim_max = RLIM_INFINITY};
 	int ends[2], complaints;
 
-	log_path = in_dir("web.log");
+	log_path = strcpy(path, in_dir(name));
 	ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
 	writer = fork();
 	if (writer == 0) {
@@ -44,6 +46,12 @@ start_writer(rlim_t size_limit)
 	}
 	fd_close(&ends[0]);
 	feed = ends[1];
+}
+
+static void
+start_writer(rlim_t size_limit)
+{
+	start_writer_at("web.log", size_limit);
 }
 
 static void
@@ -578,6 +586,41 @@ START_TEST(moved_file_is_created_again)
 }
 END_TEST
 
+START_TEST(rotation_continues_while_a_link_leads_nowhere)
+{
+	rotation = (struct rotation){.bytes = 150000, .keep = 1};
+	ck_assert(mkdir(in_dir("1"), 0755) == 0 && symlink("1", in_dir("current")) == 0);
+	start_writer_at("current/web.log", RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	ck_assert_int_eq(unlink(in_dir("current")), 0);
+	for (unsigned i = 1; i < 5; i++)
+		say_lines(i * 1000);
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert(is_there("1/web.log"));
+	ck_assert_uint_gt(first_of("1/web.log"), first_of("1/web.log.1"));
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("1/web.log")), "web 4999 "));
+}
+END_TEST
+
+START_TEST(lines_for_a_deleted_directory_are_counted_as_lost)
+{
+	ck_assert_int_eq(mkdir(in_dir("log"), 0755), 0);
+	start_writer_at("log/web.log", RLIM_INFINITY);
+	say("one\n");
+	wait_until(log_is("one\n"));
+	ck_assert(unlink(log_path) == 0 && rmdir(in_dir("log")) == 0);
+	say("two\nthree\n");
+	settle();
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "dropping log lines"));
+	ck_assert_int_eq(mkdir(in_dir("log"), 0755), 0);
+	say("four\n");
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_ptr_nonnull(
+	    strstr(read_file(log_path), "2 lines lost: No such file or directory\nfour\n"));
+}
+END_TEST
+
 /* _i: 0 = the latest lines are in the current file, 1 = the next line rotates it. */
 START_TEST(full_disk_keeps_the_latest_lines)
 {
@@ -775,6 +818,8 @@ main(void)
 	tcase_add_loop_test(t, copy_uses_the_space_of_older_files, 0, 2);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);
+	tcase_add_test(t, rotation_continues_while_a_link_leads_nowhere);
+	tcase_add_test(t, lines_for_a_deleted_directory_are_counted_as_lost);
 	tcase_add_test(t, dash_copies_to_standard_output);
 	tcase_add_test(t, records_get_their_form);
 	tcase_add_test(t, path_that_cannot_be_opened_ends_the_start);

@@ -29,6 +29,9 @@ int logwriter_make_directory(const char *path, uid_t user, struct err *e);
  * The new file gets the mode, owner and group of the old one. If the disk is full, the oldest rotated
  * files are removed, but never the current one. A file that was moved or deleted is created again.
  *
+ * While path cannot be opened, the writer continues in the directory of its open file. If that directory
+ * has been deleted too, the lines are counted as lost.
+ *
  * Under pm2-logrotate, rotated files are called PATH.brood.N, so that those of logrotate are left alone. */
 int logwriter_main(const char *path, uid_t user, const struct rotation *rotation);
 
