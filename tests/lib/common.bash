@@ -48,6 +48,7 @@
 #	fd_count PID			open descriptors of PID
 #	fds_at_most PID N		no more than N of them (a client that left is let go a turn later,
 #					so ask with retry_until)
+#	anon_kb PID			its resident memory without the pages of files, which come and go
 #	need PROGRAM...			skips without PROGRAM; where CI=true it fails instead
 #	need_facility NAME...		skips if one of these is missing; tests/README lists the names
 #	has_facility NAME...		all of these are available
@@ -359,6 +360,10 @@ load_runs() {
 		[ "$name" != SigCgt: ] || return $((!(0x$value & 0x4000)))
 	done < "/proc/$1/status"
 	return 1
+}
+
+anon_kb() {
+	awk '/^RssAnon:/ { print $2 }' "/proc/$1/status"
 }
 
 fd_count() {

@@ -23,10 +23,6 @@ master_is_idle() {
 	[[ $before == *sleeping* ]] && [ "$(grep -E '^State|ctxt_switches' "/proc/$MASTER/status")" = "$before" ]
 }
 
-master_rss_kb() {
-	awk '/VmRSS/ { print $2 }' "/proc/$MASTER/status"
-}
-
 as_nobody="setpriv --reuid 65534 --regid 65534 --clear-groups"
 
 counter() {
@@ -76,7 +72,7 @@ END
 	}
 	retry_until 20 stands_still
 	[ "$(counter 0 log_dropped)" = 0 ]
-	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(master_rss_kb)" -lt 6000 ]
+	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(anon_kb "$MASTER")" -lt 3000 ]
 	answers
 	retry_until 20 file_has "$T/web.log" 'web.0 out here'
 	# And it goes on when somebody reads.

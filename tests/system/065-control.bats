@@ -188,7 +188,7 @@ except (BrokenPipeError, ConnectionResetError):
 END
 	python3 "$T/deaf.py" "$RUN_DIR/$NAME.sock" | grep -q closed
 	ctl ping
-	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(awk '/VmRSS/ { print $2 }' "/proc/$MASTER/status")" -lt 10000 ]
+	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(anon_kb "$MASTER")" -lt 7000 ]
 	stop_master
 }
 

@@ -273,10 +273,6 @@ crash_all() {
 	retry_until 20 all_serve_anew "$old"
 }
 
-rss_kb() {
-	awk '/VmRSS/ { print $2 }' "/proc/$1/status"
-}
-
 @test "F4 hundreds of crashes and reloads leave descriptors and memory as they were" {
 	write_conf << END
 [app:web]
@@ -295,7 +291,7 @@ END
 	crash_all KILL
 	ctl reload
 	retry_until 20 nobody_leaves
-	fds=$(fd_count "$MASTER") writer_fds=$(fd_count "$writer") rss=$(rss_kb "$MASTER")
+	fds=$(fd_count "$MASTER") writer_fds=$(fd_count "$writer") memory=$(anon_kb "$MASTER")
 	for _ in {1..20}; do
 		crash_all KILL
 		crash_all ABRT
@@ -311,7 +307,8 @@ END
 	# The hold-off socket takes two descriptors, once, when it is first needed.
 	retry_until 20 fds_at_most "$MASTER" $((fds + 2))
 	retry_until 20 fds_at_most "$writer" "$writer_fds"
-	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(rss_kb "$MASTER")" -le $((rss + 400)) ]
+	# The list of recent events fills up meanwhile. With the gaps in the heap, that takes up to about 400 kB.
+	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(anon_kb "$MASTER")" -le $((memory + 640)) ]
 	[ -z "$(find "$RUN_DIR/n" -name '*.web.*' | tail -n +9)" ]
 	stop_master
 }

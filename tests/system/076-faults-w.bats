@@ -4,10 +4,6 @@
 load ../lib/common
 load ../lib/slots
 
-rss_kb() {
-	awk '/^VmRSS/ { print $2 }' "/proc/$MASTER/status"
-}
-
 # The terminal as a program sees it. What is printed there must have no control bytes of others.
 on_terminal() {
 	script -qec "$*" /dev/null < /dev/null | tr -d '\r'
@@ -109,25 +105,25 @@ END
 @test "W3 a message with thousands of keys costs little" {
 	need python3
 	speakers 2
-	before=$(rss_kb)
+	before=$(anon_kb "$MASTER")
 	python3 -c 'print("{\"brood\":\"beat\"," + ",".join("\"k%d\":[{}]" % i for i in range(5000)) + "}")' > "$T/many"
 	for i in {1..20}; do
 		timeout 30 cp "$T/many" "$T/say.0"
 	done
 	say 0 '{"brood":"send","to":"web.1","data":"end"}'
 	retry_until 20 heard 1 '"data":"end"'
-	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 8000 ]
+	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(anon_kb "$MASTER") - before)) -lt 8000 ]
 	stop_master
 }
 
 @test "W3 an endless line takes bounded memory" {
 	speakers 2
-	before=$(rss_kb)
+	before=$(anon_kb "$MASTER")
 	{
 		printf '{"brood":"send","to":"web.1","data":'
 		head -c 20000000 /dev/zero | tr '\0' '['
 	} > "$T/say.0"
-	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 4000 ]
+	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(anon_kb "$MASTER") - before)) -lt 4000 ]
 	say 0 $'\n{"brood":"send","to":"web.1","data":"end"}'
 	retry_until 20 heard 1 '"data":"end"'
 	app_is .deaths 0
@@ -168,7 +164,7 @@ END
 
 @test "W5 a worker that does not read: oldest messages are dropped and counted" {
 	speakers 2
-	before=$(rss_kb) deaf=$(worker 1)
+	before=$(anon_kb "$MASTER") deaf=$(worker 1)
 	kill -STOP "$deaf"
 	printf -v long '%040000d' 0
 	for i in {1..60}; do
@@ -178,7 +174,7 @@ END
 	[ "$dropped" -ge 20 ]
 	[ "$(event_count message_dropped)" = 1 ]
 	[[ $(ctl why web) == *"too slowly"* ]]
-	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(rss_kb) - before)) -lt 4000 ]
+	[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(anon_kb "$MASTER") - before)) -lt 4000 ]
 	# Who reads is not held up.
 	ctl send web.0 '"hello"'
 	retry_until 20 heard 0 '"data":"hello"'
