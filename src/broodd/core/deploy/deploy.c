@@ -26,7 +26,7 @@ set_stage(struct app *a, enum deploy_stage stage)
 	app_touch(a);
 }
 
-/* --- the way back --------------------------------------------------------------------------- */
+/* --- rolling back --------------------------------------------------------------------------- */
 
 static bool
 is_start(const struct op *op)
@@ -34,8 +34,9 @@ is_start(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->phase == PHASE_STARTING;
 }
 
-/* Stops an app that the deploy has started. An app that has never run counts as failed in two cases: if nothing
- * served before, so that `apply` tries it again, and if it is a migration, so that no app starts without it. */
+/* Stops an app that the failed deploy has started. An app that has never run is marked as failed,
+ * instead of stopped, in two cases. If nothing was serving before, that makes `apply` try it again.
+ * If it is a migration, that keeps other apps from starting without it. */
 static void
 undo_start(struct app *a, const char *reason)
 {
@@ -54,7 +55,8 @@ undo_start(struct app *a, const char *reason)
 			slot_set_state(a->slots[i], SLOT_FAILED, reason);
 }
 
-/* The removal may have canceled a start that was waiting for another app. */
+/* The removal may have canceled a start that was waiting for another app. Mark those slots as
+ * failed, so that they do not look stopped on purpose. */
 static void
 undo_removal(struct app *a, const char *reason)
 {
@@ -62,7 +64,8 @@ undo_removal(struct app *a, const char *reason)
 		(void)app_fail_resting(a, reason);
 }
 
-/* If nothing served before, an app that cannot start keeps trying, as at the master's start. */
+/* If nothing was serving before the deploy, an app that cannot start keeps retrying, as it would
+ * after the master's first start. */
 void
 deploy_on_failure(struct app *a, const char *reason)
 {
@@ -103,7 +106,8 @@ is_going_back(const struct app *a)
 	return a->rollout.state == ROLLOUT_VERIFYING || a->rollout.state == ROLLOUT_BACK;
 }
 
-/* Such an app may need as long as its stop_timeout to go back, and holds up no other meanwhile. */
+/* Returns true if a stop-first app is rolling back. That can take as long as its stop_timeout, so
+ * the other apps do not wait for it. */
 static bool
 waits_for_own_worker(const struct app *a)
 {
@@ -130,8 +134,9 @@ is_any_short(const struct core *c)
 	return a != NULL;
 }
 
-/* Returns why the operations behind a step fail its deploy, or NULL if they wait. A shortage may last until one of
- * them makes room. */
+/* Returns why the operations that are queued behind a step fail its deploy, or NULL if they can
+ * wait. During a shortage, any operator's command fails it, because that command may be the only
+ * way to free resources. */
 static const char *
 find_interruption(const struct app *a, const struct op *step)
 {
@@ -171,8 +176,9 @@ fail_interrupted(struct core *c)
 	return false;
 }
 
-/* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. An
- * app is kept if an operator has asked for it since. Returns true if there were any. */
+/* Removes the apps that a failed deploy has added. They stay until it is over, so that its reply
+ * can quote their last words. An app is kept if an operator has sent a command for it since.
+ * Returns true if there were any. */
 static bool
 remove_added(struct core *c)
 {
@@ -205,8 +211,8 @@ deploy_has_taken_back(const struct app *a)
 	return strcmp(a->rollout.reason, text) == 0;
 }
 
-/* Rolls back the steps that began last, and ends those that have not begun. A release command or a job may finish
- * first, because a migration that is cut short does more harm than one that is complete. */
+/* Rolls back the steps that began last, and fails those that have not begun. A release command or a job
+ * is allowed to finish first, because interrupting a migration does more harm than completing it. */
 static bool
 advance_back(struct core *c)
 {
@@ -233,7 +239,7 @@ advance_back(struct core *c)
 	return any;
 }
 
-/* Returns true if a step was still allowed to continue. */
+/* Halts all steps. Returns true if any was not halted yet. */
 static bool
 halt(struct core *c)
 {
@@ -246,9 +252,10 @@ halt(struct core *c)
 	return any;
 }
 
-/* --- the way forward ------------------------------------------------------------------------ */
+/* --- going forward -------------------------------------------------------------------------- */
 
-/* A rollout does not mind a job that ends with an error after it has counted as ready. A deploy does. */
+/* Fails the deploy if a job has exited with an error after it counted as ready. Its rollout alone
+ * would not notice that. */
 static bool
 fail_unhealthy(struct core *c)
 {
@@ -264,7 +271,8 @@ fail_unhealthy(struct core *c)
 	return false;
 }
 
-/* Takes the steps with that role to `stage` if they are not waiting for others. Returns true if there were any. */
+/* Advances the steps with that role to `stage`, unless they are waiting for others. Returns true if
+ * any advanced. */
 static bool
 begin_steps(struct core *c, enum deploy_role role, enum deploy_stage stage)
 {
@@ -306,7 +314,8 @@ is_released(struct app *a)
 	return !step_needs_release(a);
 }
 
-/* A service that comes after a job begins later than the others. */
+/* Begins the services, and then the jobs and release commands. A service that comes after a job
+ * begins later than the others. */
 static bool
 begin_early_steps(struct core *c)
 {
@@ -343,7 +352,7 @@ deploy_lets_job_run(const struct app *job)
 	return op->step.stage == STAGE_HALTED || early_steps_are_complete(job->core);
 }
 
-/* The steps become ordinary operations, which have nothing left to do that can fail. */
+/* Commits the deploy. Its steps become ordinary operations, and what remains of them cannot fail. */
 static void
 commit(struct core *c)
 {
@@ -368,7 +377,7 @@ advance_forward(struct core *c)
 	return true;
 }
 
-/* --- one deploy after the other ------------------------------------------------------------- */
+/* --- one deploy at a time ------------------------------------------------------------------- */
 
 /* Returns the number of the oldest deploy if all its steps are at the heads of their queues, or else 0. */
 static unsigned
