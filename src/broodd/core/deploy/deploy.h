@@ -20,7 +20,8 @@
 
 #include "broodd/core/model/cluster.h"
 
-/* Returns true if the scheduled job only waits for a deploy whose migrations are over. */
+/* Returns true if a scheduled job may run although its step in a deploy is still waiting. It may
+ * once that deploy's migrations are over. */
 bool deploy_lets_job_run(const struct app *job);
 
 /* Advances the steps, or rolls them back. Call this when no app can advance any more. Returns true if
@@ -30,7 +31,7 @@ bool deploy_advance(struct core *c);
 void deploy_on_failure(struct app *a, const char *reason);
 /* Returns true if the app's rollout is failing only because another app has failed the deploy. */
 bool deploy_has_taken_back(const struct app *a);
-/* Ends all steps of a deploy that has not begun, with a failure. */
+/* Fails all steps of a deploy that has not begun. */
 void deploy_cancel(struct core *c, unsigned number, const char *reason);
 
 #endif
