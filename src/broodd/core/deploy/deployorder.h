@@ -8,7 +8,7 @@
 
 #include "broodd/core/model/cluster.h"
 
-/* Loops over the apps `a` that have such a step. */
+/* Loops over the apps `a` that have a step in the running deploy. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a new variable */
 #define FOREACH_PLANNED(c, a)                           \
 	for (struct app *a = (c)->apps; a; a = a->next) \
