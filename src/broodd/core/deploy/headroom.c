@@ -19,7 +19,8 @@ is_growing(const struct worker *w)
 	       (w->state == WORKER_IDLE || w->state == WORKER_STARTING);
 }
 
-/* A job or a canary may take hours, and some draining workers are themselves waiting for a rollout. */
+/* Returns true if the worker will exit soon, so that waiting for its memory makes sense. A job or a
+ * canary's standby may take hours, and some draining workers are themselves waiting for a rollout. */
 static bool
 will_exit(const struct worker *w)
 {
@@ -30,8 +31,8 @@ will_exit(const struct worker *w)
 	       !w->generation->conf->listen_none;
 }
 
-/* Counts the coming events that may leave more room. A new worker stands for two: it becomes ready, and its
- * predecessor exits. */
+/* Counts the pending events that may free memory. A starting worker counts twice, because it
+ * becomes ready, and then its predecessor exits. */
 static unsigned
 count_awaited(const struct core *c)
 {
@@ -42,7 +43,8 @@ count_awaited(const struct core *c)
 	return n;
 }
 
-/* Slots move in order, so the worker that is measured runs the new release as soon as any does. */
+/* Returns the worker to measure. Slots move in order, so it runs the new release as soon
+ * as any worker does. */
 static struct worker *
 find_serving(const struct app *a)
 {
