@@ -9,8 +9,8 @@
  *   otherwise                                 it starts after a warning, and is expendable: the OOM
  *                                             killer's first choice until it is ready
  *
- * The size of a future worker is an estimate, so it never fails a rollout or stops a worker. A rollback
- * only warns.
+ * A future worker's size is only an estimate, so this module never fails a rollout or stops a
+ * worker. A rollback does not wait for memory, and only warns.
  */
 #ifndef BROOD_CORE_HEADROOM_H
 #define BROOD_CORE_HEADROOM_H
@@ -27,7 +27,7 @@ bool headroom_admits(struct app *a);
 void headroom_charge(struct worker *w);
 /* Discards the measurement once the rollout has started all the workers that it can. */
 void headroom_expire(struct app *a);
-/* Takes EVENT_WEIGHED. Returns false if the app was not waiting for it. */
+/* Handles EVENT_WEIGHED. Returns false if the app was not waiting for it. */
 bool headroom_on_weighed(struct app *a, const struct event *ev);
 /* Sets or restores the OOM score of an expendable worker that has just changed state. */
 void headroom_on_transition(struct worker *w);
