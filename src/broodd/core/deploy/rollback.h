@@ -2,16 +2,18 @@
  * rollback: the releases that an app remembers, and the way back to them. The core sees a release only
  * as numbers (struct release_id); launch/release.h says what they stand for.
  *
- *   served     the newest generation that has served. It differs from the app's generation only while
- *              that one is starting, has failed to start, or belongs to a deploy that is not over.
- *   previous   the last generation of the release before that. Only another release moves it. If it is in
- *              the same place, a deploy with equal settings drops it, because that may have brought new code.
- *              A restart keeps it if it has another script or program, and the same variables.
- *   rejected   code that a failed operation or a rollback has turned down (rejection.h). An app drops its
- *              entry when it serves that code, and a deploy of the whole project drops those of all apps.
+ *   served     The newest generation that has served. The app's own generation differs only while
+ *              it is starting, has failed to start, or belongs to a deploy that is not over.
+ *   previous   The last generation of the release before that. It changes only when a different
+ *              release serves. If it is in the same place, a deploy with unchanged settings drops
+ *              it, because that deploy may have overwritten its code. A restart keeps it if it has
+ *              its own script or program, and the same variables.
+ *   rejected   Code that has failed or was rolled back (rejection.h). An app drops its own entry
+ *              when it serves that code. A deploy of the whole project drops the entries of all apps.
  *
- * A scheduled job follows its link without a deploy, so its `served` may be much older than what it runs. It
- * therefore gets no entry for a refused configuration, and keeps none for a failure of code that a server runs.
+ * A scheduled job follows its link without a deploy, so its `served` may be much older than the
+ * code that it runs. A refused configuration therefore rejects nothing for a job. A job's failure
+ * also rejects no code that a server is running.
  */
 #ifndef BROOD_CORE_ROLLBACK_H
 #define BROOD_CORE_ROLLBACK_H
@@ -35,19 +37,21 @@ struct op;
 	"nothing to roll back to: there is no earlier release, and brood cannot undo an update " \
 	"in place; " ROLLBACK_IN_PLACE
 
-/* Counts a change of what this header describes, or of an operation that brings a release. */
+/* Tells the master that it may have to save the app's releases. Call this after changing them, or
+ * an operation that brings one. */
 void rollback_touch(struct app *a);
 /* Makes g the generation of the app. */
 void rollback_make_current(struct app *a, struct generation *g);
-/* Counts the app's generation as served if it has, and no deploy can take it back any more. */
+/* Records the app's generation as `served`, if it has served and no deploy can still undo it. */
 void rollback_settle(struct app *a);
 /* Returns the generation that a rollback of the app returns to, or NULL. */
 struct generation *rollback_target(const struct app *a);
-/* Returns true if that generation has the same code, so that only settings go back. */
+/* Returns true if that generation has the same code, so that a rollback restores only settings. */
 bool rollback_keeps_code(const struct app *a);
 /* Returns the number of the change that gave the app its release, or 0. */
 unsigned rollback_change_of(const struct app *a);
-/* Returns a generation of other code that workers still run although no operation is under way, or NULL. */
+/* Returns the generation of a worker that runs other code than the app, although no operation is in
+ * progress; or NULL. */
 const struct generation *rollback_find_other(const struct app *a);
 /* Returns the generation with the project's newest release, or NULL. with_pending includes those that
  * operations are still bringing. */
@@ -55,9 +59,11 @@ const struct generation *rollback_find_newest(const struct core *c, bool with_pe
 
 /* Asks the master whether the files of the target still exist (ACTION_VERIFY). */
 void rollback_verify(struct app *a);
-/* op, a reload of the target, is about to begin. Rejects the app's code, and says what goes back. */
+/* op, a reload of the rollback's target, is about to begin. Rejects the app's current code, and
+ * logs what is restored. */
 void rollback_begin(struct app *a, const struct op *op);
-/* A rollback has stopped an app that its deploy had added. It is left with no release that has served. */
+/* A rollback has stopped an app that the undone deploy had added. The app now counts as never
+ * having served. */
 void rollback_forget(struct app *a);
 
 /* Rejects `code`, unless the app serves it or has nothing else to run. */
@@ -72,12 +78,13 @@ bool rollback_is_rejected(const struct core *c, const struct app *a, uint64_t co
 
 /* Returns how many generation numbers rollback_recall() needs, counted from 1. past may be NULL. */
 unsigned rollback_count_recalled(const struct app_past *past);
-/* Gives a new app, whose first operation is queued, the releases that an earlier master saved. Takes
- * over their launches, and gives them back if a is NULL. past may be NULL. */
+/* Gives a new app the releases that an earlier master saved. Its first operation must already be queued.
+ * Takes over their launches, or returns them with ACTION_FORGET if `a` is NULL. past may be NULL. */
 void rollback_recall(struct core *c, struct app *a, const struct app_past *past);
-/* Updates what an older master recorded about r under its former code. */
+/* Converts the records that an older master saved for r to today's value of `code`. */
 void rollback_renumber(const struct release_id *r, uint64_t *migrated, struct rejections *rejected);
-/* Completes an app from the snapshot of a master that knew only generations. */
+/* Fills in an app's releases after restoring the snapshot of an older master, which
+ * recorded only generations. */
 void rollback_convert(struct app *a);
 
 #endif
