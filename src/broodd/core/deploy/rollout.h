@@ -1,5 +1,5 @@
 /*
- * rollout: replaces the workers of an app by those of a new generation, and goes back if they fail.
+ * rollout: replaces an app's workers with those of a new generation, and goes back if they fail.
  */
 #ifndef BROOD_CORE_ROLLOUT_H
 #define BROOD_CORE_ROLLOUT_H
@@ -11,30 +11,33 @@ struct event;
 struct generation;
 struct slot;
 
-/* Begins to replace the workers of the app by `workers` workers of generation `to`. No other rollout may be active. */
+/* Begins to replace the app's workers with `workers` workers of generation `to`. No other rollout
+ * may be active. */
 void rollout_begin(struct app *a, struct generation *to, unsigned workers);
 /* Moves further slots, as far as the limits allow, and ends the rollout after the last one. */
 void rollout_advance(struct app *a);
-/* A new worker has failed: the slots go back to the old generation. On the way back, the rollout ends where it is. */
+/* A new worker has failed, so the slots go back to the old generation. If they are already going
+ * back, the rollout ends where it is. */
 void rollout_fail(struct app *a, const char *reason);
-/* The slot's new worker has failed to start, on the way forward or back. Returns true if the rollout continues one
- * worker at a time instead of failing. */
+/* The slot's new worker has failed to start, going either forward or back. Returns true if the
+ * rollout continues one worker at a time, instead of failing. */
 bool rollout_slow_down(struct slot *failed, const char *reason);
-/* EVENT_VERIFIED: the way back is open, unless `fault` says what is wrong with the old generation's files. */
+/* EVENT_VERIFIED: the slots can go back, unless `fault` says what is wrong with the old
+ * generation's files. */
 void rollout_on_verified(struct app *a, const char *fault);
 /* Ends the rollout without going back to the old generation, since the app is being stopped or
  * removed. */
 void rollout_cancel(struct app *a, const char *reason);
-/* The reason with which a reload or restart fails when an operator goes back to the generation before. */
+/* Why a reload or a restart fails if an operator rolls it back. */
 #define ROLLOUT_TAKEN_BACK "interrupted by a rollback"
-/* An operator or a failed deploy wants what ran before the rollout. */
+/* Undoes the rollout, for an operator or a failed deploy. */
 void rollout_take_back(struct app *a, const char *reason);
 /* EVENT_WEIGHED: decides how many workers start at once. */
 void rollout_on_weighed(struct app *a, const struct event *ev);
-/* Another operation waits: the rollout goes on without a further proof, or is taken back if only its
- * first workers are there. */
+/* Ends the hold early, because another operation is waiting. A probation counts as passed, and a
+ * canary fails. */
 void rollout_end_hold(struct app *a);
-/* The new workers have proved themselves for long enough. */
+/* The timer of a hold has fired. */
 void rollout_on_timer(struct app *a);
 
 #endif
