@@ -22,8 +22,8 @@ evidence_shown(const struct worker *w, unsigned counted)
 	return shown;
 }
 
-/* Node.js and libbrood tell the master themselves, and an Einhorn worker accepts long before its
- * acknowledgment. */
+/* Node.js and libbrood report to the master when they listen, so they need no such test. An Einhorn
+ * worker accepts long before it acknowledges its start. */
 bool
 evidence_includes_accept(const struct worker *w)
 {
