@@ -17,13 +17,13 @@ struct queue_sample;
 struct slot;
 struct worker;
 
-/* Has a new master repeat the check that was under way. */
+/* Makes a new master repeat the check that was in progress. */
 void health_resume(struct worker *w);
 /* Returns when the check that is under way times out. Progress postpones that. */
 uint64_t health_deadline_us(const struct worker *w);
 /* Returns true if the worker's queue must not be moved yet, because it may hold a check. */
 bool health_holds_queue(const struct worker *w);
-/* Returns true if the slot is serving, but its checks keep failing. This is only shown. */
+/* Returns true if the slot is serving, but its checks keep failing. This is only for display. */
 bool health_is_failing(const struct slot *s);
 
 /* The worker's timer `probe` is due. */
