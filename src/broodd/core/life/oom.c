@@ -1,10 +1,10 @@
 /*
- * oom: which processes the kernel has killed for want of memory. The kernel only counts them. Where each worker
- * has a control group with the memory controller, it counts them for each worker, and EVENT_OOM_KILLS comes at
- * once. Elsewhere there is one count for the whole cluster, which the master reads when KILL has ended a worker.
+ * Matches OOM kills to workers. The kernel reports only a count. If each worker has a cgroup with the
+ * memory controller, there is one count per worker, and EVENT_OOM_KILLS arrives at once. Otherwise
+ * there is one count for the whole cluster, which the master reads when a worker dies of SIGKILL.
  *
- * A kill is counted before the process ends. So the core waits for CORE_OOM_WAIT_MS: if the worker lives on, the
- * kernel has killed a process that the worker had started.
+ * The kernel counts a kill before the process has exited, so the core waits for CORE_OOM_WAIT_MS.
+ * If the worker is still running then, the victim was one of its children.
  */
 #include "broodd/core/life/oom.h"
 
@@ -59,7 +59,7 @@ oom_explains(struct worker *w, const struct event *ev)
 		++*explained;
 		return true;
 	}
-	/* The worker may have ended because it had lost a process. */
+	/* The worker may have exited because a child was killed, so log that kill now. */
 	tell_lost_process(w);
 	return false;
 }
