@@ -1,5 +1,5 @@
 /*
- * oom: finds out which processes the kernel has killed for want of memory.
+ * oom: finds out which processes the kernel's OOM killer has killed.
  */
 #ifndef BROOD_CORE_OOM_H
 #define BROOD_CORE_OOM_H
@@ -11,11 +11,10 @@ struct core;
 struct event;
 struct worker;
 
-/* The kernel has killed so many processes of the worker's control group since it was started. */
+/* EVENT_OOM_KILLS: `kills` is the total for the worker's cgroup since the worker started. */
 void oom_on_kills(struct worker *w, uint64_t kills);
 void oom_on_due(struct core *c); /* timer */
-/* Returns true if the worker, about which EVENT_EXITED came, was killed by the kernel for want of memory. Each
- * kill explains one death. */
+/* EVENT_EXITED: returns true if the OOM killer killed the worker. Each kill explains only one death. */
 bool oom_explains(struct worker *w, const struct event *ev);
 
 #endif
