@@ -25,8 +25,9 @@ ownport_sample(struct worker *w)
 		action_push_worker(w, ACTION_SAMPLE);
 }
 
-/* Outside a rollout, the wait would turn crashes into failed starts, which count toward restart_limit. And
- * beside an old worker, the new one could not get the port. */
+/* Only a rollout waits for the port. At other times, the wait would turn crashes into failed
+ * starts, which count toward restart_limit. The old worker must also have stopped first, or the new
+ * one could not get the port. */
 static bool
 is_port_expected(const struct worker *w)
 {
@@ -34,7 +35,8 @@ is_port_expected(const struct worker *w)
 	       w->generation->unproven && appkind_needs_vacancy(w->app, w->generation);
 }
 
-/* No command awaits the result of a reload that `watch` began, so it need not hold up the next save. */
+/* No command is waiting for a reload that `watch` began, so it need not delay the reload for the
+ * next saved file. */
 static bool
 is_superseded(const struct worker *w)
 {
