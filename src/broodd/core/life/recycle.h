@@ -1,5 +1,5 @@
 /*
- * recycle: replaces workers that have passed max_lifetime, max_requests or max_memory.
+ * recycle: replaces workers that have exceeded max_lifetime, max_requests or max_memory.
  */
 #ifndef BROOD_CORE_RECYCLE_H
 #define BROOD_CORE_RECYCLE_H
@@ -13,9 +13,9 @@ struct core;
 struct memory_sample;
 struct worker;
 
-/* Gives a worker that begins to serve its limits. */
+/* Sets the limits of a worker that is beginning to serve. */
 void recycle_begin(struct worker *w);
-/* Forgets the limits of a worker that serves no longer. */
+/* Clears the limits of a worker that is no longer serving. */
 void recycle_end(struct worker *w);
 /* EVENT_REQUESTS: the worker has served n requests. */
 void recycle_on_requests(struct worker *w, uint64_t n);
@@ -23,11 +23,11 @@ void recycle_on_requests(struct worker *w, uint64_t n);
 void recycle_on_memory(struct core *c, const struct memory_sample *items, size_t len);
 /* EVENT_KEEPER_LOST */
 void recycle_on_keeper_lost(struct core *c);
-/* Returns true if the worker has outlived its keeper, and another should run in its place. */
+/* Returns true if the worker should be replaced because its keeper has died. */
 bool recycle_is_cut_off(const struct worker *w);
 void recycle_on_life(struct worker *w); /* timer */
 void recycle_on_measure_due(struct core *c); /* timer */
-/* Begins to replace a worker that has passed a limit, if its app has none under way. */
+/* Begins to replace a worker that has exceeded a limit, unless the app is already recycling one. */
 void recycle_advance(struct app *a);
 
 #endif
