@@ -44,7 +44,7 @@ requirement_needs_gate(const struct generation *g, unsigned owed)
 	case READY_HTTP:
 		return true;
 	case READY_LISTENING:
-	case READY_TCP: /* a worker that accepts a client has passed these two */
+	case READY_TCP: /* in these two modes, a worker that accepts a client is already ready */
 	case READY_EXEC: /* the command may connect like a client */
 	case READY_UPTIME:
 	case READY_MAX:
@@ -67,7 +67,8 @@ requirement_is_replacement(const struct worker *w)
 	return !w->slot->spare && (requirement_is_for_rollout(w) || w->slot->next == w);
 }
 
-/* ready_assumed comes with the few seconds that PM2 waits for a report, which are too few for a port. */
+/* ready_assumed usually comes with PM2's timeout of a few seconds for a report. That is too short
+ * for opening a port, so a replacement gets at least CORE_LISTEN_MS. */
 uint64_t
 requirement_limit_ms(const struct conf_app *conf)
 {
@@ -83,7 +84,7 @@ requirement_needs_port(const struct conf_app *conf)
 	       conf->ready == READY_HTTP || conf->probe_path;
 }
 
-/* Only its port tells a server with restart = never from a migration. */
+/* With `restart = never`, ports do count, because only its port distinguishes a server from a migration. */
 bool
 requirement_ignores_ports(const struct conf_app *conf)
 {
@@ -135,7 +136,9 @@ requirement_unmet(const struct worker *w)
 	return required_evidence(w) & ~evidence_shown(w, requirement_signs(w));
 }
 
-/* Only listening at the app's address shows that a decoy was a test, and not the worker's server. */
+/* A decoy may have been a port test, or the worker's real server. Only listening at the app's
+ * address on that port shows that it was a test. Returns that address until the worker listens
+ * there, or else NULL. */
 static const char *
 find_address_behind_decoy(const struct worker *w)
 {
@@ -172,7 +175,8 @@ requirement_missing_address(const struct worker *w)
 		return behind_decoy;
 	if (s->spare || s->at.len == 0 || s->at_generation == 0 || !g->plan.picks_addresses)
 		return NULL;
-	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
+	/* After a crash, there is no old worker to protect. A missing address then delays the
+	 * start, but does not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
 		return NULL;
 	if (may_move || is_restart || addresses_contain(&s->at, ADDRESS_UNSHARED))
@@ -212,7 +216,8 @@ requirement_awaits_address(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	const struct slot *s = w->slot;
-	/* A worker's addresses may depend on its number, or on `listen`. Then they can only be counted. */
+	/* A worker's addresses may depend on its number, or on `listen`. If either has changed,
+	 * compare only how many there are. */
 	bool has_moved =
 	    s->at_number != w->number || (g->conf->listen_len > 0 && s->at_generation < g->ports);
 
