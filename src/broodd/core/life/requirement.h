@@ -25,10 +25,10 @@ struct worker;
 /* Returns the bits of enum evidence that a new worker of g inherits as requirements in slot s. A slot
  * without evidence of its own borrows what all the other slots have shown. */
 unsigned requirement_inherit(const struct slot *s, const struct generation *g);
-/* Returns true if the worker owes something only because other slots have shown it. */
+/* Returns true if the worker has a requirement only because workers in other slots have met it. */
 bool requirement_is_borrowed(const struct worker *w);
-/* Returns true if a worker of g that owes these bits may accept connections before it is ready, so
- * that clients have to be kept away from its socket. */
+/* Returns true if a worker of g with the requirements `owed` may accept connections before it is
+ * ready. Clients then have to be kept away from its socket. */
 bool requirement_needs_gate(const struct generation *g, unsigned owed);
 /* Returns true if the worker runs the release that a rollout is bringing in. */
 bool requirement_is_for_rollout(const struct worker *w);
@@ -45,8 +45,8 @@ unsigned requirement_unmet(const struct worker *w);
 const char *requirement_missing_address(const struct worker *w);
 /* Returns the address that w has asked for instead of the missing one, or NULL. */
 const char *requirement_new_address(const struct worker *w, const char *missing);
-/* Returns true if w is listening, but not yet everywhere that the previous worker did. Where its
- * addresses may change, it has to settle before the others are given up. */
+/* Returns true if w is listening, but not yet everywhere that the previous worker did. If its
+ * addresses are allowed to change, it must still go idle before the missing ones are dropped. */
 bool requirement_awaits_address(const struct worker *w);
 
 /* Returns how long a replacement gets to serve as its predecessor did. */
