@@ -1,10 +1,10 @@
 /*
  * settle: decides when a worker that gives no sign of readiness has been idle for long enough.
  *
- * A program that may still open a port has to be idle for a long time (testplan_quiet_ms()), unless it is
- * evidently waiting for work: idle, and connected to another server. Since that may also be a server in the
- * middle of a query, such a worker lingers. It is ready, but keeps the offered socket and is tested there
- * until it has been idle for the long time, too.
+ * A program that may still open a port must be idle for a long time (testplan_quiet_ms()). The
+ * exception is one that is idle and connected to another server, like a queue worker that is waiting
+ * for jobs. That could also be a server in the middle of a query, so such a worker "lingers": it is
+ * ready, but keeps the offered socket and is tested there until the long time has passed too.
  *
  * Without steering, the samples show whether an idle worker ignores the offered socket. It then counts as a
  * job, but may be a server that is waiting for something. So it lingers until ready_timeout, and keeps the
@@ -21,10 +21,10 @@ struct worker;
 
 /* Sets the worker's timer for the next sample. */
 void settle_arm(struct worker *w);
-/* Returns how long a starting worker must stay idle after that sample. */
+/* Returns how much longer a starting worker must stay idle after that sample. */
 uint64_t settle_extra_us(const struct worker *w);
-/* Counts EVENT_SAMPLED, which covers window_us, of which the worker was busy for busy_us. Returns true if a
- * starting worker has settled and must now be made ready. */
+/* EVENT_SAMPLED: the sample covers window_us, in which the worker was busy for busy_us. Returns
+ * true if a starting worker has settled, and must now be made ready. */
 bool settle_on_sample(
     struct worker *w, const struct event *ev, uint64_t window_us, uint64_t busy_us);
 /* A lingering worker has accepted the test connection, so it is a server. */
