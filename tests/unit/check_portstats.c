@@ -4,10 +4,14 @@
  */
 #include "sys_support.h"
 
+#include <linux/filter.h>
+#include <netinet/tcp.h>
+
 #include "net_support.h"
 #include "lib/reuseport/portstats.h"
 
 #define SHORT_ONES 300
+#define WAIT_MS    1400 /* until the third retransmission: 200 + 400 + 800 */
 
 static const struct {
 	struct reach reach;
@@ -97,6 +101,55 @@ START_TEST(connections_are_listed_and_counted_by_address)
 }
 END_TEST
 
+/* Returns the socket that is connected to that port. */
+static struct port_socket
+find_client(uint16_t port)
+{
+	struct port_socket found = {0};
+	struct port_sockets all;
+
+	ck_assert_int_eq(portstats_list(&all), 0);
+	for (size_t i = 0; i < all.len; i++)
+		if (all.items[i].peer.port == port && all.items[i].is_established)
+			found = all.items[i];
+	portstats_done(&all);
+	return found;
+}
+
+static unsigned
+count_retransmissions(int fd)
+{
+	struct tcp_info info;
+	socklen_t len = sizeof(info);
+
+	ck_assert_int_eq(getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len), 0);
+	return info.tcpi_retransmits;
+}
+
+START_TEST(a_retransmission_does_not_restart_the_wait)
+{
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	const struct sock_fprog unreachable = {1, &drop};
+	int listener, client, server;
+	uint16_t port = open_listener("127.0.0.1", &listener);
+	struct port_socket s;
+
+	client = connect_to(NULL, "127.0.0.1", port);
+	server = accept_one(listener);
+	ck_assert_int_eq(write(server, "hello", 5), 5);
+	wait_until(find_client(port).has_received && find_client(port).received_ms >= 50);
+	ck_assert_int_eq(
+	    setsockopt(server, SOL_SOCKET, SO_ATTACH_FILTER, &unreachable, sizeof(unreachable)), 0);
+	ck_assert_int_eq(write(client, "query", 5), 5);
+	wait_until(count_retransmissions(client) >= 3);
+	s = find_client(port);
+	ck_assert(s.awaits_answer);
+	ck_assert_uint_ge(s.sent_ms, WAIT_MS);
+	ck_assert_uint_le(s.sent_ms, s.received_ms);
+	close_fds((int[]){client, server, listener}, 3);
+}
+END_TEST
+
 START_TEST(only_tcp_has_a_port_address)
 {
 	struct port_address at;
@@ -114,6 +167,7 @@ main(void)
 	TCase *t = tcase_create("portstats");
 
 	tcase_add_loop_test(t, connections_are_listed_and_counted_by_address, 0, 3);
+	tcase_add_test(t, a_retransmission_does_not_restart_the_wait);
 	tcase_add_test(t, only_tcp_has_a_port_address);
 	return support_main("portstats", t);
 }

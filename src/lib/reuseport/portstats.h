@@ -27,7 +27,7 @@ struct port_sockets {
 		struct port_address peer; /* an IPv4-mapped address is given as IPv4 */
 		uint32_t inode; /* 0: not accepted yet, or closed by its program */
 		uint32_t uid; /* of the user who created it */
-		uint32_t received_ms, sent_ms; /* since the last data, or else the handshake */
+		uint32_t received_ms, sent_ms; /* since the last new data, or else the handshake */
 		bool listens, is_connecting, is_established, has_received, has_sent, has_unread;
 		bool is_abandoned; /* the peer has closed its end, and the program has not */
 		bool awaits_answer; /* our last data is newer than the peer's */
