@@ -403,8 +403,21 @@ listen = none"
 	PIDS+=("$!")
 	await_findings stalled
 	ctl ls | grep 'shop.0 stalled: '
+	ctl why shop | grep 'set .watchdog'
 	touch fixed
 	await_findings
+	stop_master
+}
+
+@test "why does not advise a watchdog that is set" {
+	start_server 'watchdog = 1h'
+	curl -s "http://127.0.0.1:$PORT/block" > /dev/null 3>&- &
+	PIDS+=("$!")
+	await_findings stalled
+	run -0 ctl why shop
+	[[ $output == *"replaces it now"* && $output != *watchdog* ]]
+	ctl why shop --json | python3 "$TESTS_DIR/lib/shapes.py" why
+	touch fixed
 	stop_master
 }
 
