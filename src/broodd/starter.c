@@ -19,10 +19,12 @@
 #include "lib/proto/outq.h"
 #include "lib/proto/printable.h"
 #include "broodd/api/stepfeed.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
 #include "broodd/releases/saver.h"
+#include "broodd/worker/process.h"
 
 #define STARTER_QUEUE_BYTES (2 * STEPFEED_BACKLOG_BYTES)
 
@@ -142,6 +144,35 @@ put(struct loop *l, json_t *object, bool droppable)
 	go_on(l);
 }
 
+/* Returns how the worker ended that died unexpectedly last, to explain a start that failed; NULL: none did.
+ * It looks at the app that the reply names, or at the first app whose worker said something. */
+static const struct obituary *
+last_death(struct loop *l, const char *app)
+{
+	const struct obituary *o;
+
+	if (app[0])
+		return journal_last_death(l->journal, app);
+	for (size_t i = 0; i < l->conf->apps_len; i++) {
+		o = journal_last_death(l->journal, l->conf->apps[i]->name);
+		if (o && o->last_words)
+			return o;
+	}
+	return NULL;
+}
+
+/* A start can fail before its worker has exited, for example at ready_timeout. */
+static json_t *
+words_of_stopping(struct loop *l, const char *app)
+{
+	json_t *words = NULL;
+
+	for (const struct app *a = l->core->apps; a && !words; a = a->next)
+		if (!app[0] || strcmp(a->name, app) == 0)
+			words = procs_words_of_failed(l, a);
+	return words;
+}
+
 static json_t *
 failure_to_json(int code, const char *message, const struct obituary *death)
 {
@@ -189,14 +220,17 @@ starter_on_ready(struct loop *l)
 
 void
 starter_on_failed(
-    struct loop *l, int code, const char *message, const struct obituary *death, bool goes_on)
+    struct loop *l, int code, const char *message, const char *app, bool goes_on)
 {
+	const struct obituary *death = app ? last_death(l, app) : NULL;
 	json_t *result;
 
 	if (!l->master->starter || l->master->starter->finished)
 		return;
 	l->master->starter->finished = true;
 	result = failure_to_json(code, message, death);
+	if (result && app && !death)
+		(void)json_object_update_new(result, words_of_stopping(l, app));
 	if (result && saver_has_failed(l))
 		(void)json_object_set_new(result, "unsaved", json_true());
 	if (result && l->port_in_use > 0)

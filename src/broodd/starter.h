@@ -18,9 +18,9 @@ void starter_on_event(struct loop *l, const struct journal_event *e);
 void starter_on_step_line(struct loop *l, const char *app, const struct line_record *rec);
 /* These report the result of the start. The descriptor is closed when the line is written. */
 void starter_on_ready(struct loop *l);
-/* death: of the worker that explains the failure; NULL: none does. goes_on: the master does not end, since
+/* app: the one that failed; "": any; NULL: no worker has started. goes_on: the master does not end, since
  * some workers serve. */
 void starter_on_failed(
-    struct loop *l, int code, const char *message, const struct obituary *death, bool goes_on);
+    struct loop *l, int code, const char *message, const char *app, bool goes_on);
 
 #endif

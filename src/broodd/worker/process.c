@@ -760,6 +760,23 @@ procs_last_words(struct loop *l, worker_id worker, struct obituary *o)
 	procs_quote_output(p ? p->output : NULL, o);
 }
 
+json_t *
+procs_words_of_failed(struct loop *l, const struct app *a)
+{
+	struct obituary o = {0};
+	json_t *words;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *x = a->slots[i]->leaving; x && !o.last_words;
+		     x = x->next_leaving)
+			if (x->cause == CAUSE_READY_TIMEOUT || x->cause == CAUSE_WATCHDOG ||
+			    x->cause == CAUSE_ROLLOUT_FAILED)
+				procs_last_words(l, x->id, &o);
+	words = obituary_words_to_json(&o);
+	obituary_free_words(&o);
+	return words;
+}
+
 const struct worker_report *
 procs_report(void *arg, worker_id worker)
 {
