@@ -153,7 +153,7 @@ outcomes() {
 	run -1 brood deploy
 	[[ $output == *"| no such table"* ]]
 	[[ ${lines[-1]} == *"deploy failed (web.0: exit 3); running release 1: web 2/2, jobs 2/2; "*"brood why web.0"* ]]
-	[[ $output == *"if your script does not move the link back, run"* ]]
+	[[ $output == *"current points to the refused release; to move the link back, run"* ]]
 	run ! grep -E 'the deploy (of|has)|web runs' <<< "$output"
 }
 

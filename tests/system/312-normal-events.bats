@@ -115,7 +115,7 @@ has_event() {
 	echo 'exit 1' > releases/2/app.sh
 	conf "${JOB[@]}" 'command = bash app.sh' 'directory = current' "release = test ! -e $T/down"
 	run -78 brood check -c "$CONF"
-	[[ $output == *"(expected before the first deploy)"* ]]
+	[[ $output == *"No such file or directory; create the link to your first release"* ]]
 	ln -s releases/1 current
 	start_master
 	ln -sfn releases/2 current

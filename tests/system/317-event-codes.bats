@@ -139,7 +139,7 @@ replayed() {
 	[[ ${lines[0]} == "deploying release 2 to a" && $output != *200ms* ]]
 	ln -sfn releases/3 current
 	run -1 replayed deploy
-	[[ $output == *"if your script does not move the link back, run"* ]]
+	[[ $output == *"current points to the refused release; to move the link back, run"* ]]
 	run -0 replayed rollback
 }
 

@@ -89,10 +89,6 @@ oldmaster_complete_error(json_t *data, const char *message)
 		return;
 	(void)json_object_set_new(data, "summary", summarize_error(message));
 	(void)json_object_set_new(data, "has_remedy", json_boolean(strstr(message, "run `")));
-	if (word_begins(text_of(data, "hint"), "to move the link back"))
-		(void)json_object_set_new(data, "hint",
-		    json_sprintf(
-		        "if your script does not %s", text_of(data, "hint") + strlen("to ")));
 	for (size_t i = 0; i < json_array_size(apps); i++) {
 		const char *text = text_of(json_array_get(apps, i), "text");
 
