@@ -75,6 +75,15 @@ directory_of(const char *file)
 	return path;
 }
 
+char *
+project_directory_of(struct instance *in)
+{
+	char *file = project_file_of(in), *directory = file ? directory_of(file) : NULL;
+
+	free(file);
+	return project_cut_to_root(directory);
+}
+
 /* Returns true for DIR/current and DIR/releases/NAME. */
 static bool
 is_release(const char *directory)

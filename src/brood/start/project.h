@@ -67,6 +67,8 @@ void project_list_programs(
 bool project_has(const struct project *p, const char *name);
 /* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
 char *project_file_of(struct instance *in);
+/* The same for the directory of that file. If it is a release, returns the one that holds the releases. */
+char *project_directory_of(struct instance *in);
 /* Returns true if both paths lead to one existing file. Either may be NULL. */
 bool project_is_same_file(const char *a, const char *b);
 /* Returns true if both files are in different releases of one project, as the links point now. */
