@@ -194,7 +194,7 @@ EVENT = {
     "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT, "pid?": COUNT,
     "generation?": COUNT, "release?": TEXT, "instance?": TEXT, "cause?": CAUSE,
     "ready_by?": one_of("notify channel fd listening time accept http exec"), "version?": one_of("old new"),
-    "clean?": BOOL,
+    "clean?": BOOL, "crashed?": BOOL,
 }
 WARNINGS = List({**EVENT, "summary": TEXT, "failure?": TEXT})
 
@@ -208,11 +208,11 @@ SHAPES = {
                               "ports": maybe(List(COUNT)), "unrestricted": TEXT},
                  "added?": {"filter": List(TEXT), "preloads": List(TEXT),
                             "paths?": List({"link": TEXT, "target": TEXT})},
-                 "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
+                 "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY), "next_release?": TEXT},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
             "last_crash?": EXIT, "failed_request?": {**REQUEST, "status": COUNT},
             "slowest_request?": {**REQUEST, "waited_ms": COUNT, "waiting": BOOL},
-            "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL, "findings?": FINDINGS,
+            "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL, "findings?": FINDINGS, "watchdog_ms?": COUNT,
             "sandbox_problems?": List({"text": TEXT, "message?": TEXT}), "details?": DETAILS,
             "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(EXIT),
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT,

@@ -14,6 +14,7 @@ short_system_tests = \
 	tests/system/321-pm2.bats \
 	tests/system/001-smoke.bats \
 	tests/system/063-deploy-output.bats \
+	tests/system/064-summaries.bats \
 	tests/system/065-control.bats \
 	tests/system/220-httpd.bats \
 	tests/system/047-apply.bats \

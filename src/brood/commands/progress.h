@@ -21,6 +21,8 @@ void progress_doubt_port(struct progress *p);
 void progress_show_plan(struct progress *p, const json_t *plan);
 /* Returns the list of apps that had events. NULL p is fine. */
 const struct app_tally *progress_seen(const struct progress *p);
+/* Returns the directory of the release that the plan has named, or "". NULL p is fine. */
+const char *progress_release(const struct progress *p);
 void progress_free(struct progress *p);
 /* Shows the event or the line of a step's output in a notification's parameters, or in a line from
  * --ready-fd. Other messages are ignored. NULL p is fine. */

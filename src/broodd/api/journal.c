@@ -521,6 +521,8 @@ journal_event_to_json(const struct journal_event *e)
 		json_put_text(o, "cause", e->codes.cause);
 	if (e->codes.is_clean)
 		json_put(o, "clean", json_true());
+	if (e->codes.has_crashed)
+		json_put(o, "crashed", json_true());
 	if (e->codes.version[0] != '\0')
 		json_put_text(o, "version", e->codes.version);
 	json_put_text(o, "text", e->text != NULL ? e->text : "");

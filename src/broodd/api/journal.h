@@ -28,6 +28,7 @@ struct event_codes {
 	char ready_by[12];		/* worker_ready */
 	char cause[16];			/* worker_exit */
 	bool is_clean;			/* worker_exit: it obeyed a routine stop */
+	bool has_crashed;		/* worker_exit: unexpected, and neither exit 0 nor an operator's signal */
 	char version[4];		/* of a worker around a rollout: "old" or "new" */
 };
 

@@ -110,6 +110,15 @@ event_to_json(const struct app *a, const struct journal_event *e)
 	return event;
 }
 
+/* Returns true for an event of a worker that the app's current operation is to replace. */
+static bool
+is_outgoing(const struct app *a, const struct journal_event *e)
+{
+	const struct generation *target = a->ops ? a->ops->target : NULL;
+
+	return target && e->slot >= 0 && e->pid > 0 && e->generation != target->number;
+}
+
 json_t *
 stepfeed_event(struct stepfeed *f, const struct core *c, const struct journal_event *e)
 {
@@ -118,5 +127,7 @@ stepfeed_event(struct stepfeed *f, const struct core *c, const struct journal_ev
 
 	if (message && a && app_is_migration(a))
 		json_put(message, "step", json_true());
+	if (message && a && is_outgoing(a, e))
+		json_put(message, "outgoing", json_true());
 	return message;
 }

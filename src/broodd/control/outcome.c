@@ -17,9 +17,9 @@
 #include "lib/util/str.h"
 
 static void
-add_release(struct str *out, const struct generation *g)
+add_release(struct str *out, const char *directory, const struct generation *g)
 {
-	str_addf(out, "%s (generation %u)", launch_release(g->launch), g->number);
+	str_addf(out, "%s (generation %u)", directory, g->number);
 }
 
 static bool
@@ -53,11 +53,11 @@ describe(const struct app *a)
 }
 
 static json_t *
-app_to_json(const struct app *a)
+app_to_json(const struct ctl_context *ctx, const struct app *a)
 {
 	const struct generation *other = NULL;
 	json_t *o = json_object();
-	struct str text = {0};
+	struct str text = {0}, release = {0};
 	unsigned others = 0;
 
 	for (unsigned i = 0; i < a->target_len; i++) {
@@ -68,21 +68,26 @@ app_to_json(const struct app *a)
 			others++;
 		}
 	}
+	if (schedule_is_set(a->generation))
+		ctx->add_next_release(ctx->arg, a, &release);
+	else
+		str_add(&release, launch_release(a->generation->launch));
 	if (other) {
 		str_addf(&text, "could not be rolled back: %u of %u workers run ", others,
 		    a->target_len);
-		add_release(&text, other);
+		add_release(&text, launch_release(other->launch), other);
 	} else {
 		str_addf(&text, "%s ", describe(a));
-		add_release(&text, a->generation);
+		add_release(&text, str_text(&release), a->generation);
 	}
 	json_put_text(o, "app", a->name);
-	json_put_text(o, "release", launch_release(a->generation->launch));
+	json_put_text(o, "release", str_text(&release));
 	json_put_count(o, "generation", a->generation->number);
 	json_put_count(o, "other_workers", others);
 	json_put(o, "healthy", json_boolean(!other && is_up(a)));
 	json_put_text(o, "text", str_text(&text));
 	str_free(&text);
+	str_free(&release);
 	return o;
 }
 
@@ -110,7 +115,7 @@ outcome_add(const struct loop *l, const json_t *plan, json_t *data)
 
 	for (const struct app *a = l->core->apps; a; a = a->next)
 		if (a->generation && !is_kept(plan, a->name))
-			(void)json_array_append_new(apps, app_to_json(a));
+			(void)json_array_append_new(apps, app_to_json(&l->ctl, a));
 	data = data ? data : json_object();
 	json_put(data, "apps", apps);
 	return data;

@@ -36,7 +36,7 @@ static const char *const worker_events[WORKER_STATE_MAX] = {
 /* The optional members of a struct journal_event. Each text may be NULL. */
 struct details {
 	const char *release, *summary, *code, *ready_by, *cause;
-	bool is_clean;
+	bool is_clean, has_crashed;
 };
 
 /* Returns "old" or "new" if the worker's app has, or has just had, two versions; otherwise "". */
@@ -69,6 +69,7 @@ record(struct loop *l, enum log_level level, const char *event, const struct log
 	    .release = d->release,
 	    .summary = d->summary,
 	    .codes.is_clean = d->is_clean,
+	    .codes.has_crashed = d->has_crashed,
 	};
 
 	snprintf(e.event, sizeof(e.event), "%s", event);
@@ -246,6 +247,15 @@ is_clean_stop(const struct ending *end, int stop_signal)
 	                        : end->code == 0 || end->code == 128 + stop_signal;
 }
 
+static bool
+is_crash(const struct ending *end)
+{
+	if (end->expected || end->cause == CAUSE_OPERATOR)
+		return false;
+	/* A batch worker exits 0 after each batch. */
+	return end->signal != 0 || end->code != 0;
+}
+
 void
 tell_obituary(struct loop *l, struct obituary *o, const char *release, int stop_signal)
 {
@@ -273,6 +283,7 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release, int stop_
 		d.summary = summary;
 		d.is_clean = true;
 	}
+	d.has_crashed = is_crash(&o->end);
 	if (has_name(release))
 		snprintf(o->release_name, sizeof(o->release_name), "%s", release_name(release));
 	/* First the record, since hooks take the last words from there. */

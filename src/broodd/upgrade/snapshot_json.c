@@ -27,6 +27,7 @@ static const struct field event_fields[] = {
     EVENT("ready_by", codes.ready_by, FIELD_TEXT, 0),
     EVENT("cause", codes.cause, FIELD_TEXT, 0),
     EVENT("clean", codes.is_clean, FIELD_BOOL, 0),
+    EVENT("crashed", codes.has_crashed, FIELD_BOOL, 0),
     EVENT("version", codes.version, FIELD_TEXT, 0),
     EVENT("level", level, FIELD_UINT, 127),
     EVENT("app", app, FIELD_TEXT, 0),
