@@ -26,9 +26,9 @@ void spawn_on_timer(struct worker *w);
 
 /* EVENT_SPAWNED */
 void spawn_on_done(struct worker *w, pid_t pid);
-/* EVENT_SPAWN_FAILED. Frees w if there is no point in asking again. */
+/* EVENT_SPAWN_FAILED. Frees w unless the spawn will be retried. */
 void spawn_on_failed(struct worker *w, const struct event *ev);
-/* EVENT_EXEC_FAILED: the process could not become the program. It ends with the next event. */
+/* EVENT_EXEC_FAILED: the child could not execute the program. EVENT_EXITED follows. */
 void spawn_on_exec_failed(struct worker *w, const struct event *ev);
 
 #endif
