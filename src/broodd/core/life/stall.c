@@ -17,7 +17,7 @@
 #define NEVER           UINT64_MAX
 #define INTERVAL_MAX_US (365ull * 24 * 3600 * 1000000)
 
-/* Returns the time by which the worker has to say by itself that it is alive. */
+/* Returns the deadline for the worker's next heartbeat (WATCHDOG=1), or NEVER. */
 static uint64_t
 silent_from_us(const struct worker *w)
 {
@@ -39,7 +39,7 @@ arm_check(struct worker *w, uint64_t due_us)
 		timer_arm(&c->timers, &w->check, due_us < c->now_us ? c->now_us : due_us);
 }
 
-/* A worker that uses its channel gets two pings within the time of `watchdog`. */
+/* A worker that uses its channel is pinged twice per `watchdog` period. */
 static void
 arm_ping(struct worker *w)
 {
@@ -50,7 +50,8 @@ arm_ping(struct worker *w)
 	arm_check(w, asked ? w->app->core->now_us + (ms / 2 + 1) * 1000 : NEVER);
 }
 
-/* Returns true if neither pings nor notifications can watch the worker, but its use of CPU time can. */
+/* Returns true if the watchdog has only the worker's CPU time to go by, because it neither answers
+ * pings nor sends heartbeats. */
 static bool
 is_watched_by_cpu(const struct worker *w)
 {
@@ -114,10 +115,10 @@ stall_end(struct worker *w)
 	w->probing = w->serving.is_checking = false;
 }
 
-/* --- stalled and back ---------------------------------------------------------------------- */
+/* --- stalling and recovering --------------------------------------------------------------- */
 
-/* A program that serves one request after the other stalls for some milliseconds many times a second.
- * The core counts these stalls, and the log names only those that last for CORE_STALL_LONG_MS. */
+/* Logs a stall. A program that handles one request at a time stalls briefly many times a second. So
+ * only stalls of CORE_STALL_LONG_MS are logged, and shorter ones are just counted. */
 static void
 tell_stalled(struct worker *w, const char *reason)
 {
@@ -133,7 +134,7 @@ tell_stalled(struct worker *w, const char *reason)
 	s->stalls_untold = 0;
 }
 
-/* Returns how long a stall may last before the watchdog aborts the worker; 0: for ever. */
+/* Returns how long a stall may last before the watchdog aborts the worker; 0 = no limit. */
 static uint64_t
 patience_ms(const struct worker *w)
 {
@@ -142,7 +143,8 @@ patience_ms(const struct worker *w)
 	return w->serving.missed_ping ? ms - ms / 2 : ms;
 }
 
-/* The process that reported the block may be gone while its wrapper keeps running, so a report expires. */
+/* A report of a blocked event loop expires, because the process that sent it may have exited while
+ * its wrapper keeps running. */
 static uint64_t
 block_expires_us(const struct worker *w)
 {
@@ -165,7 +167,7 @@ stall_mark(struct worker *w, bool silent, const char *reason)
 {
 	struct core *c = w->app->core;
 
-	/* A worker that answers no ping has been silent for long already. */
+	/* A missed ping already means a long silence, so log that stall at once. */
 	w->serving.stall_logged = silent;
 	if (!worker_set_state(w, WORKER_STALLED, reason))
 		return;
@@ -177,7 +179,7 @@ stall_mark(struct worker *w, bool silent, const char *reason)
 	arm_patience(w);
 }
 
-/* how: begins the reason, which ends with the length of the stall. */
+/* Returns the worker to service. The logged reason is `how`, followed by the length of the stall. */
 static void
 stall_recover(struct worker *w, const char *how)
 {
@@ -204,7 +206,8 @@ stall_recover(struct worker *w, const char *how)
 	worker_arm_health(w);
 }
 
-/* The watchdog counts from now, since the report may have waited in the socket for a long time. */
+/* The watchdog counts from now, not from when the loop blocked, because the report may have waited
+ * in the socket for a long time. */
 static void
 begin_block(struct worker *w)
 {
@@ -284,7 +287,7 @@ stall_on_attached(struct worker *w, bool is_attached)
 	}
 }
 
-/* Aborts a worker that serves. It passes through the state stalled, so that the log and the history tell why. */
+/* Aborts a serving worker. It becomes stalled first, so that the log and the history show why. */
 static void
 give_up(struct worker *w, const char *reason)
 {
@@ -302,7 +305,8 @@ stall_on_trigger(struct worker *w, const char *reason)
 	give_up(w, reason);
 }
 
-/* The timers have been moved already. These are the times from which later deadlines count; 0 stands for none. */
+/* The caller has already postponed the timers. This shifts the timestamps that later deadlines are
+ * computed from, except those that are unset. */
 void
 stall_forgive(struct core *c, uint64_t gap_us)
 {
@@ -385,9 +389,10 @@ stall_on_progress(struct worker *w)
 }
 
 /*
- * Waiting clients are the test, and only an empty queue needs a connection to show when the worker is
- * free. But the clients may be waiting at an address that the program does not read, so it is always
- * tested before the stall is logged or the watchdog acts.
+ * Decides whether a stalled worker needs a test connection. If clients are queued, accepting one of
+ * them shows that it has recovered, so only an empty queue needs the test. However, those clients
+ * may be waiting at an address that the program does not read. So the worker is always tested
+ * before the stall is logged, or the watchdog acts.
  */
 void
 stall_on_sample(struct worker *w, const struct queue_sample *q)
@@ -399,7 +404,7 @@ stall_on_sample(struct worker *w, const struct queue_sample *q)
 		return;
 	if (limit_ms == 0 || limit_ms > CORE_STALL_LONG_MS)
 		limit_ms = CORE_STALL_LONG_MS;
-	/* A move takes the last test connection along. */
+	/* Moving the queue takes the pending test connection along, so that needs a new one. */
 	if (w->probing ? is_empty && q->was_moved : is_empty || age_us >= limit_ms * 1000 / 2)
 		worker_probe(w, PROBE_ACCEPT);
 }
@@ -408,7 +413,7 @@ void
 stall_on_probed(struct worker *w, const struct event *ev)
 {
 	if (!worker_serves(w))
-		return; /* the probe ended just before the worker was told to leave */
+		return; /* the probe finished just before the worker began to drain */
 	if (w->serving.cpu_probe_pending) {
 		arm_ping(w);
 		if (ev->probed.unknown)
