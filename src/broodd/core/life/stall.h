@@ -1,5 +1,5 @@
 /*
- * stall: takes a worker into and out of WORKER_STALLED, and runs the watchdog.
+ * stall: moves a worker into and out of WORKER_STALLED, and runs the watchdog.
  */
 #ifndef BROOD_CORE_STALL_H
 #define BROOD_CORE_STALL_H
@@ -18,11 +18,11 @@ struct worker;
 void stall_begin(struct worker *w);
 /* Asks a new master to keep watching a ready worker that was restored from a snapshot. */
 void stall_resume(struct worker *w);
-/* Stops the watchdog and the health probes of a worker that serves no longer. */
+/* Stops the watchdog and the health probes of a worker that is no longer serving. */
 void stall_end(struct worker *w);
 
-/* The worker accepts no connections: new ones go around it, and the watchdog waits for its recovery. silent: it has not
- * answered a ping; otherwise it has left a connection waiting. */
+/* Marks the worker as stalled. New connections then avoid it, and the watchdog's time runs.
+ * `silent` means that it has missed a ping; otherwise it has left a connection waiting. */
 void stall_mark(struct worker *w, bool silent, const char *reason);
 /* Returns true if the worker is stalled, and accepting a test connection would end that. */
 bool stall_awaits_accept(const struct worker *w);
@@ -30,12 +30,14 @@ bool stall_awaits_accept(const struct worker *w);
 void stall_on_progress(struct worker *w);
 /* Sends such a worker a test connection if the sample of its queue calls for one. */
 void stall_on_sample(struct worker *w, const struct queue_sample *q);
-/* Gives all workers gap_us more time: the master itself did not run for so long, and heard none. */
+/* Gives all workers gap_us more time, because the master was suspended for that long, and
+ * could not hear them. */
 void stall_forgive(struct core *c, uint64_t gap_us);
 
-/* EVENT_ALIVE: the worker has answered a ping. unasked: it says by itself that it is alive, as it will again. */
+/* EVENT_ALIVE: the worker has answered a ping or, with `unasked`, sent a heartbeat. */
 void stall_on_alive(struct worker *w, bool unasked);
-/* EVENT_INTERVAL: the worker says from now on within each `us` that it is alive. 0: it will not. */
+/* EVENT_INTERVAL: the worker will send a heartbeat at least every `us` microseconds;
+ * 0 = no more heartbeats. */
 void stall_on_interval(struct worker *w, uint64_t us);
 /* EVENT_TRIGGER: a serving worker asks to be aborted. */
 void stall_on_trigger(struct worker *w, const char *reason);
@@ -43,7 +45,8 @@ void stall_on_trigger(struct worker *w, const char *reason);
 void stall_on_attached(struct worker *w, bool is_attached);
 /* EVENT_BLOCKED: the event loop of the worker is blocked, or is running again. */
 void stall_on_blocked(struct worker *w, bool is_blocked);
-/* EVENT_BUSY: tests a worker with a connection, since it has used the CPU time that ACTION_BUSY named. */
+/* EVENT_BUSY: the worker has used the CPU time that ACTION_BUSY named, so this sends it a
+ * test connection. */
 void stall_on_busy(struct worker *w);
 /* EVENT_PROBED, for a worker that serves. */
 void stall_on_probed(struct worker *w, const struct event *ev);
