@@ -1,20 +1,20 @@
 /*
- * worker: one process, from the wish for it to its end.
+ * worker: one process, from the request to fork it until it has exited.
  *
  *   idle -> starting -> ready <-> stalled -> draining -> stopping -> dead
  *
- * worker.c has the states and the events that change them. Other files have the parts of this life:
+ * worker.c changes the state and dispatches the events. Each phase has its own file:
  *
- *   spawn.c     idle: how the worker gets its process
- *   readiness.c starting: when it counts as ready
- *   spare.c     parked: a spare has booted, and waits between two times of starting until a slot needs it
- *   stall.c     ready and stalled: the watchdog. progress.c tells busy from hung; health.c has the checks
- *   recycle.c   ready: the limits after which another worker replaces it
- *   leave.c     draining and stopping: how it is brought to its end
- *   death.c     dead: why its process has ended, and what its slot learns
+ *   spawn.c      idle: forking the process
+ *   readiness.c  starting: deciding when it is ready
+ *   spare.c      parked: a spare that has booted, and waits until a slot needs it
+ *   stall.c      ready and stalled: the watchdog; see also progress.c and health.c
+ *   recycle.c    ready: the limits for which it is replaced
+ *   leave.c      draining and stopping
+ *   death.c      dead: why its process exited, and what its slot is told
  *
- * Order of deciders: what the kernel says (the process has ended) comes first, then what the master has decided
- * (the worker leaves), then what the worker says. A worker never decides about its slot.
+ * If inputs conflict, the kernel wins (the process has exited), then the master's decision (the
+ * worker must stop), and last what the worker says. A worker never decides anything for its slot.
  */
 #ifndef BROOD_CORE_WORKER_H
 #define BROOD_CORE_WORKER_H
@@ -31,31 +31,31 @@ struct worker;
 
 /* Returns a blank worker of s that core_find_worker() can find, or NULL if out of memory. */
 struct worker *worker_alloc(struct slot *s, worker_id id);
-/* Returns a worker of s that has asked for its process, or NULL if out of memory. back and seat say which socket it
- * gets, as in struct worker. The caller gives it its place in the slot. */
+/* Creates a worker for s and requests its process. Returns NULL if out of memory. `back` and `seat`
+ * choose its socket, as in struct worker. The caller must make it the slot's `current` or `next`. */
 struct worker *worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat);
-/* Frees a worker that no slot knows any more. */
+/* Frees a worker that is no longer in any slot. */
 void worker_free(struct worker *w);
 
-/* The only function that writes the state. Returns false, and changes nothing, if names.c does not allow the step.
- * Each state has a deadline of its own, so the deadline of the state before is dropped. */
+/* The only function that writes the state. Returns false, and changes nothing, if names.c does not
+ * allow the transition. It drops the old state's deadline, because each state sets its own. */
 bool worker_set_state(struct worker *w, enum worker_state to, const char *reason);
 /* Asks for the replacement of a ready worker, `after_us` from now. */
 void worker_want_replacement(
     struct worker *w, enum cause cause, const char *reason, uint64_t after_us);
 
-/* Has the master test the worker. PROBE_NONE ends the test that is under way. */
+/* Asks the master to test the worker. PROBE_NONE cancels the test in progress. */
 void worker_probe(struct worker *w, enum probe_kind kind);
 /* During the last step of the gate (gatecheck.h), lets a worker with an epoll set accept from its own socket. */
 void worker_join_for_check(struct worker *w);
-/* Tells the worker whether it leads. */
+/* Tells the worker whether it is the leader. */
 void worker_tell_leader(struct worker *w, bool leads);
-/* Lets the listen() of a worker return that has asked for permission (EVENT_ASKED). */
+/* Lets the worker's pending listen() return (EVENT_ASKED). */
 void worker_answer(struct worker *w);
 
-/* Handles an event about the worker, which may be freed then. */
+/* Handles an event about the worker. This may free the worker. */
 void worker_on_event(struct worker *w, const struct event *ev);
-/* The deadline of the present state has passed. The worker may be freed. */
+/* The deadline of the current state has passed. This may free the worker. */
 void worker_on_timer(struct worker *w);
 
 #endif
