@@ -1,10 +1,11 @@
 /*
- * actionlist: how the core's files say what they want. Room for the actions of an ordinary step is
- * taken before the step begins. A large step that finds no more memory forgets what it wanted to
- * tell people, to make room for what has to be done. If that is not enough, an action is lost:
- * spawn_request() asks again, and a lost signal is followed by the next one at its deadline. An answer waits for a
- * later step (request.c). The last places of the list are kept for the answer to the event of the step and for
- * ACTION_EXIT.
+ * actionlist: keeps the list of actions usable when memory runs out.
+ *
+ * Room for an ordinary step's actions is reserved before the step begins. If a larger step cannot
+ * get more memory, it drops notes and transitions to make room for the actions that matter. If that
+ * is not enough, the action is lost. spawn_request() then tries again later, a lost signal is
+ * followed by the next one at its deadline, and a reply waits for a later step (oprequest.c). The
+ * list's last entries are reserved for the reply to the current event, and for ACTION_EXIT.
  */
 #include "broodd/core/model/actionlist.h"
 
@@ -32,7 +33,7 @@ action_list_done(struct action_list *list)
 	memset(list, 0, sizeof(*list));
 }
 
-/* Removes the newest action that only tells something. Returns false if there is none. */
+/* Removes the newest action that is only informational. Returns false if there is none. */
 static bool
 forget_news(struct action_list *list)
 {
@@ -63,7 +64,7 @@ action_has_room(struct core *c)
 	return make_room(c->out, 1 + KEPT_ACTIONS);
 }
 
-static struct action lost; /* stands for each action that found no room */
+static struct action lost; /* a dummy for callers to fill in if there is no room */
 
 bool
 action_is_lost(const struct action *act)
@@ -112,7 +113,7 @@ action_push_worker(struct worker *w, enum action_kind kind)
 	struct action *act = action_push_slot(w->slot, kind);
 
 	if (w->slot->spare)
-		act->slot = (int)w->number; /* its place may know a newer one */
+		act->slot = (int)w->number; /* a newer spare may have changed the place's index */
 	act->worker = w->id;
 	act->pid = w->pid;
 	act->seat = w->seat;
@@ -187,7 +188,7 @@ note_set_code(struct core *c, enum note_code code)
 void
 text_set(char dst[ACTION_TEXT_MAX], const char *src)
 {
-	/* src may lie inside dst. */
+	/* src may overlap dst. */
 	size_t len = strnlen(src, ACTION_TEXT_MAX - 1);
 
 	memmove(dst, src, len);
