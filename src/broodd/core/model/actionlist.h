@@ -1,5 +1,5 @@
 /*
- * actionlist: adds to the actions of the present step, for the other files of the core.
+ * actionlist: how the core's files add actions to the current step.
  */
 #ifndef BROOD_CORE_ACTIONLIST_H
 #define BROOD_CORE_ACTIONLIST_H
@@ -13,16 +13,17 @@ struct core;
 struct slot;
 struct worker;
 
-/* Returns true if the next action can't be lost for lack of memory. */
+/* Returns true if there is memory for the next action. */
 bool action_has_room(struct core *c);
-/* The action_push functions add an action, which the caller fills before it adds another. They never return NULL. */
+/* The action_push functions add an action, which the caller must fill in before it adds another.
+ * They never return NULL; see action_is_lost(). */
 struct action *action_push(struct core *c, enum action_kind kind);
 struct action *action_push_app(struct app *a, enum action_kind kind);
 struct action *action_push_slot(struct slot *s, enum action_kind kind);
 struct action *action_push_worker(struct worker *w, enum action_kind kind);
-/* Returns true if the action that was just added found no memory, so that nobody will perform it. */
+/* Returns true if there was no memory for this action, so that it will not be performed. */
 bool action_is_lost(const struct action *act);
-/* The note functions add ACTION_NOTE, a line for the log and an event. bad: something is wrong. */
+/* The note functions add ACTION_NOTE, which becomes a log line and an event. `bad` makes it a warning. */
 void note_app(struct app *a, enum note_kind kind, bool bad, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 void note_slot(struct slot *s, enum note_kind kind, bool bad, const char *fmt, ...)
@@ -31,7 +32,7 @@ void note_worker(struct worker *w, enum note_kind kind, bool bad, const char *fm
     __attribute__((format(printf, 4, 5)));
 /* Sets the code of the note that was just added. */
 void note_set_code(struct core *c, enum note_code code);
-/* Texts that are too long are cut without an error: only people read them. */
+/* These two silently truncate long text, because only people read it. */
 void text_set(char dst[ACTION_TEXT_MAX], const char *src);
 void text_format(char dst[ACTION_TEXT_MAX], const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
