@@ -8,7 +8,7 @@
 
 #define ADDRESSES_MAX 4 /* more are not remembered */
 
-/* Where a worker listens: addresses as in EVENT_LISTENS, cut. */
+/* Addresses in the form of EVENT_LISTENS, truncated if they are too long. */
 struct addresses {
 	unsigned len;
 	char text[ADDRESSES_MAX][64];
