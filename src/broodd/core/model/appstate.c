@@ -212,7 +212,7 @@ app_find_number(const struct app *a, unsigned n)
 	const struct worker *w = n < a->slots_len ? a->slots[n]->current : NULL;
 
 	if (w && w->number == n)
-		return w; /* as a rule */
+		return w; /* the usual case */
 	for (unsigned i = 0; i < a->slots_len; i++)
 		if (is_at(a->slots[i], n))
 			return a->slots[i]->current;
