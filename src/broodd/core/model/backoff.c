@@ -1,6 +1,5 @@
 /*
- * backoff: restart delays as a pure function of history. It decides when, never whether an
- * operator's wish is followed, and knows no slot.
+ * Computes restart delays from history alone. This file knows nothing about slots or operations.
  */
 #include "broodd/core/model/backoff.h"
 
@@ -101,7 +100,7 @@ backoff_clear(struct backoff *b)
 	*b = (struct backoff){0};
 }
 
-/* first << run, at most ceiling; 0 stays 0. */
+/* Returns first_ms, doubled `run` times, but at most ceiling_ms. */
 static uint64_t
 doubled(uint64_t first_ms, unsigned run, uint64_t ceiling_ms)
 {
@@ -187,7 +186,7 @@ backoff_delay_us(const struct conf_app *conf, unsigned failures, uint32_t random
 	uint64_t delay_us =
 	    doubled(conf->restart_delay_ms, failures, conf->restart_delay_max_ms) * 1000;
 
-	/* Jitter keeps slots that died together from starting together for ever. */
+	/* Jitter keeps slots that died together from restarting in lockstep. */
 	return delay_us + (delay_us / 4) * (random % 1024) / 1024;
 }
 
@@ -204,7 +203,8 @@ backoff_after_boot_death(struct backoff *b, const struct conf_app *conf, uint64_
     uint32_t random, bool *ret_spent)
 {
 	*ret_spent = boot_budget_spend(&b->boot, conf, now_us);
-	/* Without min_uptime a worker that got ready has ended the run. */
+	/* This is the first failed start since a worker was ready. Reset the delay, unless
+	 * min_uptime may have counted that worker as a failure too. */
 	if (b->boot_run++ == 0 && conf->min_uptime_ms == 0)
 		b->failed_run = 0;
 	return backoff_delay_us(conf, b->failed_run++, random);
