@@ -1,15 +1,20 @@
 /*
- * backoff: how long to wait before the next start, as a pure function of history.
+ * backoff: computes the delay before a slot's next start from its recent history.
  *
- * Deaths after ready draw on a bucket of tokens (crash_burst, one back every crash_refill): with
- * a token the slot is refilled at once, without one after restart_delay, doubling up to 1 s, and
- * all is forgotten after 10 s ready. They never fail a slot.
- * Deaths before ready wait restart_delay, doubling up to restart_delay_max, plus up to a quarter
- * of it as jitter; restart_limit of them within its window spend the budget.
- * A death within min_uptime after ready waits like one before ready, and does not count for
- * restart_limit. All deaths count for crash_limit.
- * Neither delay grows while the app is serving clients: a request that crashes its worker must not
- * take the other clients' workers away.
+ * A crash is the death of a worker that was ready. Crashes draw on a token bucket of crash_burst
+ * tokens, which regains one every crash_refill. With a token, the slot restarts at once. Without
+ * one, it waits for restart_delay, which doubles up to one second. Ten seconds of uptime reset that
+ * delay. Crashes do not count toward restart_limit.
+ *
+ * A failed start is the death of a worker that was never ready. The slot waits for restart_delay,
+ * which doubles up to restart_delay_max, plus up to a quarter as jitter. restart_limit failed
+ * starts within its window use up the budget.
+ *
+ * A crash within min_uptime is delayed like a failed start, but does not count toward
+ * restart_limit. All deaths count toward crash_limit.
+ *
+ * Neither delay grows while the app is serving clients. Otherwise, a request that crashes its
+ * worker would take the workers away from all other clients.
  */
 #ifndef BROOD_CORE_BACKOFF_H
 #define BROOD_CORE_BACKOFF_H
@@ -22,29 +27,31 @@
 
 #define BOOT_BUDGET_FEW 16
 
-/* The last deaths. All zero is an empty one. Few workers die often, and so the ring starts small. */
+/* A ring of the times of recent deaths. All zero is an empty ring. It starts small, because few
+ * workers die often. */
 struct boot_budget {
 	uint64_t few_us[BOOT_BUDGET_FEW]; /* the ring until it is full */
-	uint64_t *many_us; /* the ring from then on, of CONF_RESTART_LIMIT_MAX; or NULL */
+	/* Replaces few_us from then on, with CONF_RESTART_LIMIT_MAX entries; or NULL. */
+	uint64_t *many_us;
 	unsigned head;
-	unsigned len; /* how many of them came before ready, in a row: the newest */
+	unsigned len; /* how many of the newest entries are consecutive failed starts */
 	unsigned all;
 };
 
-/* When the workers of an app crashed last. All zero: never. */
+/* The times of an app's latest crashes. All zero means none. */
 struct crash_log {
 	uint64_t at_us[CORE_OFTEN_CRASHES];
-	unsigned next; /* the oldest, where the next one goes */
+	unsigned next; /* the index of the oldest entry, which the next one overwrites */
 };
 
 struct backoff {
 	unsigned tokens;
 	uint64_t refilled_us; /* when tokens were last brought up to date */
 	bool tokens_known; /* false until the first death: then the bucket is full */
-	unsigned crash_run; /* deaths after ready in a row without a token */
-	unsigned boot_run; /* deaths before ready in a row */
-	unsigned failed_run; /* the same, with those within min_uptime */
-	unsigned memory_run; /* workers in a row that soon outgrew max_memory */
+	unsigned crash_run; /* consecutive crashes without a token */
+	unsigned boot_run; /* consecutive failed starts */
+	unsigned failed_run; /* the same, including crashes within min_uptime */
+	unsigned memory_run; /* consecutive workers that exceeded max_memory soon after starting */
 	bool is_waived; /* the slot keeps trying despite a reason to give up (giveup.h) */
 	bool ran_clean; /* the last worker was never ready, but met clean_exit_after */
 	struct boot_budget boot;
@@ -56,19 +63,21 @@ void boot_budget_note(struct boot_budget *b, uint64_t now_us);
 uint64_t boot_budget_time_us(const struct boot_budget *b, unsigned n);
 /* Copies the deaths into an empty ring. */
 void boot_budget_copy(struct boot_budget *to, const struct boot_budget *from);
-/* Notes a death before ready; true when conf's budget is spent: restart_limit of them (0 = no limit)
- * within its window. Without memory for the large ring only the last BOOT_BUDGET_FEW deaths count. */
+/* Records a failed start. Returns true if there have been restart_limit of them within its window;
+ * a limit of 0 means none. If there is no memory for the large ring, only the last BOOT_BUDGET_FEW
+ * deaths count. */
 bool boot_budget_spend(struct boot_budget *b, const struct conf_app *conf, uint64_t now_us);
-/* Returns for how long the workers have died before they were ready, since the first of these deaths. */
+/* Returns the time since the first of the consecutive failed starts, or 0. */
 uint64_t boot_budget_age_us(const struct boot_budget *b, uint64_t now_us);
-/* Forgets the deaths before ready. */
+/* Forgets the failed starts. */
 void boot_budget_clear(struct boot_budget *b);
-/* Frees the large ring. b is empty then. */
+/* Frees the large ring, and leaves b empty. */
 void boot_budget_done(struct boot_budget *b);
 
-/* Operator acted, or a new generation: a clean sheet. */
+/* Forgets all history, after an operator's command or for a new generation. */
 void backoff_clear(struct backoff *b);
-/* A worker died that had been ready for ready_us. Returns the delay in microseconds. */
+/* Records the crash of a worker that had been ready for ready_us. Returns the delay in
+ * microseconds. */
 uint64_t backoff_after_crash(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint64_t ready_us);
 /* Returns the delay after a failed start that follows `failures` others in a row. */
@@ -77,18 +86,19 @@ uint64_t backoff_delay_us(const struct conf_app *conf, unsigned failures, uint32
  * number. */
 uint64_t backoff_after_early_death(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint32_t random);
-/* The same for a worker that was serving clients: no delay with a token, else restart_delay. */
+/* The same for a worker that was serving clients. The delay is 0 with a token, and otherwise
+ * restart_delay. */
 uint64_t backoff_after_serving(struct backoff *b, const struct conf_app *conf, uint64_t now_us);
 /* A worker has outgrown max_memory after ready_us. Returns the delay before it is replaced, in
  * microseconds: 0 unless its predecessor also reached the limit early. */
 uint64_t backoff_after_memory(struct backoff *b, const struct conf_app *conf, uint64_t ready_us);
-/* A worker died before it was ready. random is any 32-bit number. *ret_spent: give up. */
+/* Records a failed start, and returns the delay. Sets *ret_spent if that reaches restart_limit.
+ * `random` is any 32-bit number. */
 uint64_t backoff_after_boot_death(struct backoff *b, const struct conf_app *conf, uint64_t now_us,
     uint32_t random, bool *ret_spent);
-/* A worker got ready: deaths before ready are over. */
+/* A worker has become ready, which ends the run of failed starts. */
 void backoff_on_ready(struct backoff *b);
-/* Returns true if one more death, now, is the one that reaches crash_limit. Call this before the death is
- * noted. */
+/* Returns true if one more death now would reach crash_limit. Call this before recording the death. */
 bool backoff_is_over(const struct backoff *b, const struct conf_app *conf, uint64_t now_us);
 /* The same for one more failed start and restart_limit. */
 bool backoff_is_last_start(const struct backoff *b, const struct conf_app *conf, uint64_t now_us);
