@@ -1,6 +1,6 @@
 /*
- * generation: program, configuration and limits that workers share, by count of who uses them. It
- * never looks into the launch cookie; with the last reference the cookie goes back to the loop.
+ * Creates generations, and counts their references. The launch is opaque here, and goes back to the
+ * event loop with the last reference.
  */
 #include "broodd/core/model/generation.h"
 
@@ -86,7 +86,7 @@ releasecommand_is_missing(const struct generation *g)
 bool
 generation_runs_alone(const struct generation *g)
 {
-	/* Such a primary binds its port itself, so the workers of a cluster have to be gone first. */
+	/* A Node.js primary binds its own port, so any cluster workers that hold it must exit first. */
 	bool is_sole_owner = g->conf->node_primary && !g->plan.picks_addresses && g->workers == 1;
 
 	return (g->conf->one_worker || is_sole_owner) && g->conf->handover == HANDOVER_AFTER &&
