@@ -1,6 +1,6 @@
 /*
- * names: what states, events and actions are called, and which steps between states are legal.
- * Tables only; no decision is made here.
+ * names: the names of states, events and actions, and the legal transitions between states. This
+ * file has only tables, and decides nothing.
  */
 #include "broodd/core/action.h"
 #include "broodd/core/event.h"
@@ -249,7 +249,7 @@ static const char *const shutdown_modes[SHUTDOWN_MODE_MAX] = {
     [SHUTDOWN_NOW] = "now",
 };
 
-/* Legality as data: the successors of each state. */
+/* The legal successors of each state. */
 #define BIT(x) (1u << (x))
 
 static const unsigned worker_successors[WORKER_STATE_MAX] = {
