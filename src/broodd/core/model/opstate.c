@@ -5,7 +5,7 @@
 
 #include "broodd/core/model/actionlist.h"
 
-#define ANY_KIND OP_KIND_MAX /* and it stays the same */
+#define ANY_KIND OP_KIND_MAX /* matches every kind, as long as the kind does not change */
 
 static const struct transition {
 	enum op_kind from_kind;
