@@ -30,14 +30,14 @@ enum op_kind {
 enum op_phase {
 	/* Before the operation begins */
 	PHASE_QUEUED,
-	PHASE_STOPPED, /* START: it was a restart, whose old workers have exited */
-	PHASE_CANCELING, /* ROLLBACK: it cancels the change before it, which has yet to end */
+	PHASE_STOPPED, /* START: the second half of a restart, once the old workers have exited */
+	PHASE_CANCELING, /* ROLLBACK: it is canceling the operation before it, which has not ended yet */
 	/* After the operation has begun */
 	PHASE_RUNNING,
 	PHASE_STARTING, /* RELOAD, SCALE, RESUME: it waits for workers that it started without a rollout */
 	PHASE_RESTARTING, /* START: the second half of a restart */
 	PHASE_VERIFYING, /* ROLLBACK: it waits for EVENT_VERIFIED, and then becomes a reload */
-	PHASE_CANCELED, /* ROLLBACK: the change has ended, except perhaps its release command */
+	PHASE_CANCELED, /* ROLLBACK: that operation has ended, but its release command may still run */
 	PHASE_MAX,
 };
 
@@ -57,53 +57,53 @@ enum deploy_role {
 	ROLE_JOB,
 	ROLE_APP,
 	ROLE_LAST, /* its old workers have to stop first */
-	ROLE_DEFERRED, /* it starts no worker, so it waits for the commit */
+	ROLE_DEFERRED, /* it starts no worker, so it takes effect when the deploy commits */
 };
 
 /* An operation's part in a deploy. */
 struct deploy_step {
 	enum deploy_stage stage;
 	enum deploy_role role;
-	unsigned round; /* steps with a higher one began later */
+	unsigned round; /* steps with a higher round began later */
 	bool starts; /* as in core_target */
 	bool undoes; /* it belongs to a rollback, of the project or of this app alone */
 	bool adds; /* the deploy has added the app */
-	bool skips; /* a job that has ended goes back without running: that would undo nothing */
+	bool skips; /* a rollback restores this finished job's release without running it */
 	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
 	bool was_running, had_served; /* when the deploy began */
 	struct generation *from; /* of the app at that time */
 };
 
-/* One operation on one app; the head of app->ops runs, the others wait. */
+/* One operation on one app. The head of app->ops runs, and the others wait. */
 struct op {
 	enum op_kind kind;
 	enum op_phase phase;
 	struct generation *target; /* RELOAD, RESTART, or NULL */
 	unsigned workers; /* SCALE */
 	int slot; /* DRAIN, RESUME: -1 = all */
-	bool automatic; /* SCALE: by the load */
+	bool automatic; /* SCALE: by autoscaling */
 	bool asked; /* by an operator, and not only by the first start */
 	bool is_retry; /* START: as in core_target */
 	bool stops_first; /* RELOAD: as in core_target */
-	bool told; /* START, RESTART: the log says which app it waits for */
+	bool told; /* START, RESTART: the log has said which app it is waiting for */
 	bool retried; /* START: it has started a failed migration again */
 	bool unordered; /* it ignores `after`: a stop in a cycle, or a start that resumes retries */
 	unsigned deploy; /* the number of the change that it belongs to; 0 = none */
 	struct deploy_step step;
-	struct request **requests; /* who waits for it */
+	struct request **requests; /* the requests that are waiting for it */
 	size_t requests_len;
-	char reason[ACTION_TEXT_MAX]; /* SCALE by the load */
+	char reason[ACTION_TEXT_MAX]; /* SCALE: why autoscaling asked for it */
 	char failure[ACTION_TEXT_MAX]; /* "" while nothing failed */
 	struct op *next;
 };
 
-/* One operator's request: answered when all operations made for it are over. */
+/* An operator's request. It gets its reply when all of its operations have ended. */
 struct request {
 	request_id id;
 	unsigned pending;
 	bool failed;
 	bool is_late; /* it has waited in app->switching */
-	char app[49]; /* whose failure it was, "" = none */
+	char app[49]; /* the app that failed; "" = none */
 	char text[ACTION_TEXT_MAX];
 	struct request *next; /* in core->unanswered */
 };
