@@ -30,9 +30,9 @@ pace_best(const struct app *a)
 	return best;
 }
 
-/* Under light traffic, steering takes a long time to skip a hung worker. Its short queue must not
- * attract clients whenever the others are busy for a moment. If they could never be moved away, it is
- * the last choice. */
+/* Under light traffic, it takes a long time to find out that a stalled worker is hung. Its short
+ * queue must not attract clients whenever the others are busy for a moment, so a long stall gets a
+ * penalty. If queues cannot be moved, the penalty makes it the last choice. */
 unsigned
 pace_backlog(const struct worker *w)
 {
