@@ -9,7 +9,7 @@ struct worker;
 
 /* How soon a worker would accept one more client, from worst to best. */
 enum pace {
-	PACE_HUNG, /* the others have passed it over, it answers no ping, or it is not serving */
+	PACE_HUNG, /* it is far behind the others, misses its pings, or is not serving */
 	PACE_BUSY,
 	PACE_FREE, /* it is ready, and its queue is empty */
 };
