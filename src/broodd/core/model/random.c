@@ -1,6 +1,6 @@
 /*
- * random: see the header. The generator is xorshift64*, which needs no more state than one number. The
- * same seed leads to the same numbers, so the simulator can repeat a life.
+ * The generator is xorshift64*, whose whole state is one number. The same seed gives the same
+ * sequence, so the simulator can replay a run.
  */
 #include "broodd/core/model/random.h"
 
