@@ -1,5 +1,5 @@
 /*
- * random: random numbers of the core.
+ * random: the core's pseudorandom numbers.
  */
 #ifndef BROOD_CORE_RANDOM_H
 #define BROOD_CORE_RANDOM_H
