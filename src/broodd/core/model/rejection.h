@@ -1,9 +1,10 @@
 /*
- * rejection: lists of code that was turned down, and the test that keeps anything automatic from starting
- * it. The core applies the test to its apps (rollback.h), and a boot to the saved ones.
+ * rejection: lists of code that has failed or was rolled back, and the test that keeps anything automatic
+ * from starting it. The core applies the test to its apps (rollback.h), and a boot to the saved ones.
  *
- * Code that any list of the project has is rejected for every app, except one that serves it. An app that
- * has never served may also start what another one serves.
+ * Code that is on any list of the project is rejected for every app, with two exceptions. An app
+ * may start the code that it is already serving. An app that has never served may start code that
+ * another app is serving.
  */
 #ifndef BROOD_CORE_REJECTION_H
 #define BROOD_CORE_REJECTION_H
@@ -13,13 +14,13 @@
 
 #define REJECTED_MAX 4 /* per list */
 
-/* Why code was turned down. If lists disagree, the higher value wins. */
+/* Why code was rejected. If lists disagree, the higher value wins. */
 enum rejection { REJECTION_NONE, REJECTION_FAILED, REJECTION_ROLLED_BACK };
 
 /* Newest first. All zero is empty. */
 struct rejections {
 	uint64_t code[REJECTED_MAX]; /* as in struct release_id; 0 = none */
-	bool has_failed[REJECTED_MAX]; /* else it was rolled back */
+	bool has_failed[REJECTED_MAX]; /* false = it was rolled back */
 };
 
 enum rejection rejections_find(const struct rejections *list, uint64_t code);
@@ -36,7 +37,7 @@ struct rejection_test {
 	enum rejection result;
 };
 
-/* served: the code that the owner of the list serves, or 0. */
+/* `served` is the code that the list's app is serving, or 0. */
 void rejection_test_add(struct rejection_test *t, const struct rejections *list, uint64_t served);
 
 #endif
