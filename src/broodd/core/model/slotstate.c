@@ -55,7 +55,8 @@ slot_free(struct slot *s)
 bool
 slot_is_wanted(const struct slot *s)
 {
-	/* Beyond the target, only a run that overlaps another is at work (schedule.c). */
+	/* A slot beyond target_len is wanted only for a scheduled run that overlaps another
+	 * (schedule.c). */
 	bool has_run = schedule_is_set(s->generation) && s->state != SLOT_RESTING;
 
 	return s->app->wanted == APP_RUN && (s->index < s->app->target_len || has_run) &&
