@@ -103,7 +103,7 @@ timer_heap_first(const struct timer_heap *h)
 void
 timer_heap_shift(struct timer_heap *h, uint64_t by_us)
 {
-	/* The same amount for all keeps the order, so the heap stays a heap. */
+	/* Shifting all deadlines equally preserves the heap's order. */
 	for (size_t i = 0; i < h->len; i++)
 		h->items[i]->due_us += by_us;
 }
