@@ -38,13 +38,13 @@ struct timer_heap {
 	size_t len, cap;
 };
 
-/* Room for n timers in all. 0 or -ENOMEM. */
+/* Reserves room for n timers in total. Returns 0 or -ENOMEM. */
 int timer_heap_reserve(struct timer_heap *h, size_t n);
-/* Frees the heap. No timer in it is armed any more. */
+/* Frees the heap's array, but not its timers. */
 void timer_heap_done(struct timer_heap *h);
-/* Prepares a timer, which is not armed yet. kind and owner say whom it concerns. */
+/* Initializes a timer as not armed. `kind` says what `owner` points to. */
 void timer_init(struct timer *t, enum timer_owner kind, void *owner);
-/* Sets the deadline, also of a timer that is armed already. */
+/* Sets the deadline, whether or not the timer is already armed. */
 void timer_arm(struct timer_heap *h, struct timer *t, uint64_t due_us);
 /* Disarms the timer if it is armed. */
 void timer_drop(struct timer_heap *h, struct timer *t);
@@ -53,9 +53,9 @@ timer_is_armed(const struct timer *t)
 {
 	return t->index != 0;
 }
-/* Earliest, or NULL. */
+/* Returns the earliest timer, or NULL. */
 struct timer *timer_heap_first(const struct timer_heap *h);
-/* Moves every deadline by the same time. */
+/* Postpones all deadlines by the same amount. */
 void timer_heap_shift(struct timer_heap *h, uint64_t by_us);
 
 #endif
