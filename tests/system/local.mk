@@ -170,6 +170,7 @@ long_plain_system_tests = \
 	tests/system/231-hosts-migration.bats \
 	tests/system/233-recipe-deploy-script.bats \
 	tests/system/192-recipe-php.bats \
+	tests/system/334-recipes-nginx.bats \
 	tests/system/111-recipe-asyncio.bats \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
