@@ -14,13 +14,13 @@ worker_serves(const struct worker *w)
 	return w && (w->state == WORKER_READY || w->state == WORKER_STALLED);
 }
 
-/* A program that binds its own sockets gets no connections steered to it before it listens. */
 unsigned
 worker_queue_len(const struct worker *w)
 {
 	return w->app->slots[worker_home(w)]->queue_len[w->seat];
 }
 
+/* A program that binds its own sockets gets no connections steered to it before it listens. */
 bool
 worker_is_steered(const struct worker *w)
 {
@@ -106,7 +106,7 @@ worker_is_unhealthy(const struct worker *w)
 	return w->serving.probe_failures >= w->generation->conf->probe_failures;
 }
 
-/* The result is short enough for a snapshot's JSON numbers. */
+/* The hash has only 32 bits, so that it fits in a snapshot's JSON numbers. */
 static uint64_t
 hash_probe_path(const struct worker *w)
 {
@@ -128,6 +128,8 @@ worker_record_pass(struct worker *w)
 	w->serving.probe_failures = 0;
 	w->app->passed_path = hash_probe_path(w);
 	w->slot->failed_checks = 0;
-	if (w->replace_cause != CAUSE_PROBE) /* otherwise, a successor may be starting */
+	/* If the worker is being replaced for its failures, its successor may already be starting.
+	 * Keep the count, by which health.c judges that successor. */
+	if (w->replace_cause != CAUSE_PROBE)
 		w->slot->unhealthy_run = 0;
 }
