@@ -46,8 +46,9 @@ firststart_is_booting(const struct core *c)
 	return core_is_from_boot(c) && !c->first_start.is_over && c->exit_when == EXIT_WHEN_NEVER;
 }
 
-/* A start lasts for minutes if a worker keeps failing. A service manager that waited for its end would kill the
- * master, and with it the apps that are serving. */
+/* The first start can last for minutes if a worker keeps failing. A service manager that waited
+ * that long would time out and kill the master, along with the apps that are serving. So this
+ * reports START_OVER earlier. */
 enum start_stage
 core_start_stage(const struct core *c)
 {
@@ -110,8 +111,8 @@ has_waived_slot(const struct core *c)
 	return false;
 }
 
-/* Saves and upgrades wait for the end of the first start, so an app that is down must not hold it up while
- * others are serving. */
+/* Saves and upgrades wait for the first start to end. So while other apps are serving, an app that
+ * is down must not delay that. */
 bool
 firststart_is_patient(const struct app *a, const struct op *op)
 {
@@ -124,7 +125,8 @@ firststart_is_patient(const struct app *a, const struct op *op)
 	return f->boot != BOOT_UNMANAGED && !has_waived_slot(a->core);
 }
 
-/* The first start still ends, unless its master has to stay and has nothing else to do. */
+/* The slot will retry forever, so let the first start end as if someone were waiting for it. An
+ * unmanaged boot keeps waiting while nothing is serving, because its master stays anyway. */
 void
 firststart_on_waived(struct core *c)
 {
