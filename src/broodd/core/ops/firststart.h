@@ -13,7 +13,7 @@ struct core;
 struct op;
 struct request;
 
-/* Makes r the request of the first start, if the core has yet to start any app. Returns true if it did. */
+/* Makes r the request of the first start, if the core has no apps yet. Returns true if it did. */
 bool firststart_begin(struct core *c, struct request *r);
 /* Returns true if r is that request. */
 bool firststart_owns(const struct core *c, const struct request *r);
@@ -25,7 +25,8 @@ bool firststart_is_booting(const struct core *c);
 bool firststart_is_awaited(const struct core *c);
 /* Returns true if the master runs in a terminal or a container, or under a service manager. */
 bool firststart_is_in_foreground(const struct core *c);
-/* Returns true if op only belongs to a first start that nobody is waiting for, so that it may take forever. */
+/* Returns true if op belongs only to a first start that nobody is waiting for. It then keeps
+ * waiting for slots that fail. */
 bool firststart_is_patient(const struct app *a, const struct op *op);
 
 /* A slot keeps trying although it has met a reason to give up (giveup.h). */
