@@ -3,9 +3,11 @@
  * command (releasecommand.h), or as an app that others come after.
  *
  * A migration gets one attempt, except at boot, when the database may be late.
- * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a failed
- * deploy, a failure of the serving code's own migration is excused: it is reported, and holds nothing back.
- * That excuse does not cover untried variables, such as a mistyped password, while a worker is ready.
+ *
+ * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a
+ * failed deploy, the serving code's own migration may fail. That failure is "excused": it is
+ * reported, but the app starts anyway. It is not excused if a worker is ready and the variables are
+ * untried, because the cause may be a mistyped password.
  */
 #ifndef BROOD_CORE_MIGRATION_H
 #define BROOD_CORE_MIGRATION_H
@@ -21,8 +23,9 @@ struct worker;
 /* How the failure of a migration is handled. */
 enum migration_verdict { MIGRATION_FAILS, MIGRATION_RETRIES, MIGRATION_EXCUSED };
 
-/* Returns true if an app with these settings is a migration as soon as another one comes after it. a is
- * the app if the core has it, or NULL: a port or a report of readiness shows that it is a daemon. */
+/* Returns true if an app with these settings becomes a migration once another app comes after it.
+ * `a` is the app, or NULL if the core does not have it yet. An app that has opened a port or
+ * reported readiness is a daemon instead. */
 bool migration_fits(const struct app *a, const struct conf_app *conf);
 /* Returns true if g makes the app a migration. It is running, done or failed, and never ready. */
 bool migration_is_of(const struct app *a, const struct generation *g);
@@ -35,12 +38,13 @@ bool migration_is_running(const struct app *a);
 
 /* The migration of g has ended. Even a failed one may have changed the schema. */
 void migration_note_run(struct app *a, const struct generation *g, bool has_succeeded);
-/* Returns true if g has the code that serves, and the last migration to run was in another place. */
+/* Returns true if g's code has served before, but another release's migration has run since. The
+ * schema may then be newer than the code. */
 bool migration_is_behind(const struct app *a, const struct generation *g);
 /* Returns static text to append to the message about a failed migration of g; usually "". */
 const char *migration_advise(const struct app *a, const struct generation *g);
-/* Decides about a migration of g that has failed `attempts` times in a row, from trying_us on. Reports
- * an excuse, with `reason` as the failure. */
+/* Decides what happens to a migration of g that has failed `attempts` times in a row since
+ * trying_us. If it is excused, this logs that, with `reason` as the failure. */
 enum migration_verdict migration_judge(struct app *a, const struct generation *g, unsigned attempts,
     uint64_t trying_us, const char *reason);
 
