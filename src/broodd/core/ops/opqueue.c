@@ -1,6 +1,7 @@
 /*
- * opqueue: see the header. An operation that only waits for slots to come up (start, scale) makes room for the
- * next one when that is needed. A rollout never does, since it ends by itself within its timeouts.
+ * Decides when each operation begins, and when it yields to the next. An operation that is only
+ * waiting for slots to come up, such as a start or a scale, can be superseded. A rollout normally
+ * is not, because it ends by itself within its timeouts.
  */
 #include "broodd/core/ops/opqueue.h"
 
@@ -89,7 +90,7 @@ opqueue_done(struct app *a)
 	}
 }
 
-/* Returns true if the head is a start that has given the app other code than its retries had. */
+/* Returns true if the head is a start that has replaced the code that the app was retrying. */
 static bool
 starts_other_code(const struct app *a)
 {
@@ -97,7 +98,8 @@ starts_other_code(const struct app *a)
 	       a->generation->release.code != a->retry.generation->release.code;
 }
 
-/* The app is returning to its old code, whose migration must not clear the way for its followers' new code. */
+/* The app has failed, and is returning to its old code. Fail the waiting starts of its followers'
+ * new code, because the old migration's success must not let those proceed. */
 static void
 fail_followers(const struct app *a, const char *cause)
 {
@@ -107,7 +109,8 @@ fail_followers(const struct app *a, const char *cause)
 			text_format(b->ops->failure, "%s depends on %s", b->name, cause);
 }
 
-/* Commands that are waiting for the app report this failure, instead of that of a later retry. */
+/* Fails the commands that are waiting for this app now, so that they report this cause instead of a
+ * later retry's. */
 static void
 answer_followers(const struct app *a, const char *cause)
 {
@@ -124,7 +127,7 @@ answer_followers(const struct app *a, const char *cause)
 void
 opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 {
-	/* A start gives its target to the app before it begins. */
+	/* A start has no target once it has given that to the app, which it does before it begins. */
 	const struct generation *g =
 	    op->kind == OP_START && !op->target ? a->generation : op->target;
 	uint64_t code = g ? g->release.code : 0;
@@ -182,8 +185,9 @@ opqueue_fail_all(struct app *a, const char *reason)
 		opqueue_end_head(a, true, reason);
 }
 
-/* Returns the operation that a new one of this kind may join, or NULL. This is the last one in the queue, unless it
- * runs and may already have passed what the new one wants. */
+/* Returns the operation that a new one of this kind can be merged into, or NULL. Only the last one
+ * in the queue qualifies. It usually does not once it is running, because it may be past the point
+ * that the new one needs. */
 static struct op *
 find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, unsigned *ret_len)
 {
@@ -197,7 +201,7 @@ find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, 
 	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK ||
 	    tail->step.stage != STAGE_NONE || (kind == OP_RELOAD && tail->step.undoes))
 		return NULL;
-	/* A start would inherit the back-off of the one that it joins. */
+	/* During an outage, a new start must try at once, and not inherit the head's back-off. */
 	if (tail == a->ops && kind == OP_START && a->retry.generation)
 		return NULL;
 	if (op_is_running(tail) && kind != OP_START && kind != OP_STOP)
@@ -218,7 +222,7 @@ join(struct app *a, struct op *op, struct generation *target, const struct op_ar
 	}
 	if (op_is_running(op) && op->kind == OP_START)
 		operation_retry_failed(a);
-	/* The number that an operator asked for stands, whatever the load says. */
+	/* Autoscaling does not override the number that an operator has asked for. */
 	if (args->reason && !op->automatic)
 		return 0;
 	op->workers = args->workers;
@@ -240,7 +244,8 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 	if (t) {
 		app_note_asked(a, t->workers);
 		app_note_asked(a, t->shared_workers);
-		a->output_number = 0; /* the output goes where t says, which may be refused here */
+		/* The master has already redirected the output for t, which may yet be refused. */
+		a->output_number = 0;
 	}
 	if ((t ? app_reserve_for(a, t) : app_reserve(a, args->workers)) != 0)
 		return -ENOMEM;
@@ -271,7 +276,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 			a->ops = op;
 	}
 	if (rc != 0) {
-		mem_free(target); /* the launch stays the caller's */
+		mem_free(target); /* the caller keeps the launch */
 		return rc;
 	}
 	op->asked |= r && !firststart_owns(a->core, r);
@@ -285,10 +290,10 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 	return 0;
 }
 
-/* --- giving way to the next operation ------------------------------------------------------- */
+/* --- yielding to the next operation --------------------------------------------------------- */
 
-/* Returns true if some slot waits for its next try, or for the system to give it a process. The head may take long to
- * end then. */
+/* Returns true if some slot is backing off, or cannot fork its worker. The head may then take a
+ * long time to end. */
 static bool
 some_slot_waits(const struct app *a)
 {
@@ -304,9 +309,9 @@ is_ending(const struct op *op)
 	return op->kind == OP_STOP || op->kind == OP_REMOVE;
 }
 
-/* Returns true if the head, which runs, makes room for the next operation. It does so if it only waits for slots to
- * come up, and the next one wants other slots. If the next one wants other workers in the same slots, the head makes
- * room only if some slot has trouble to come up (S5). */
+/* Returns true if the running head yields to the next operation (S5). Only a head that is just
+ * waiting for slots to come up can do so. It always yields to an operation that stops, restarts,
+ * drains or scales the app. It yields to others only if a slot is having trouble coming up. */
 static bool
 head_is_superseded(const struct app *a)
 {
@@ -322,8 +327,8 @@ head_is_superseded(const struct app *a)
 	       next->kind == OP_SCALE || next->kind == OP_DRAIN || some_slot_waits(a);
 }
 
-/* The requests that waited for the head wait for the next operation from now on. If that is a stop, they fail, since
- * the slots won't come up. */
+/* Ends the head, and passes its requests on to the next operation. If that stops or removes the
+ * app, the requests fail, because the slots will not come up. */
 static void
 supersede_head(struct app *a)
 {
@@ -372,8 +377,9 @@ generation_to_start(const struct app *a, const struct op *op)
 	return NULL;
 }
 
-/* A start waits for the apps that come first, unless some worker runs already. So does a restart, while the
- * workers serve that it will stop: else the app would be down for as long as another one is. */
+/* Returns true if op has to wait for the apps in `after`. A start does, unless the app already has
+ * a worker. A restart waits while its old workers are still serving. Otherwise, the app would be
+ * down for as long as its dependency is. */
 static bool
 has_order(const struct app *a, const struct op *op)
 {
@@ -393,9 +399,10 @@ has_failing_dependency(
 
 	if (firststart_is_patient(a, op))
 		return false;
-	/* Reloads of single apps can make a cycle of `after`. */
+	/* Reloads of single apps can create a cycle of `after`, so take at most one step per app. */
 	for (const struct app *n = a->core->apps; n && other; n = n->next) {
-		/* A later deploy waits for this operation. */
+		/* Ignore the failure if a command is about to retry that app. A later deploy does
+		 * not count, because it is waiting for this operation. */
 		bool is_outdated = retry_is_imminent(other) &&
 		                   !(deploy_has_step(other->ops) && deploy_has_step(op));
 
@@ -408,7 +415,8 @@ has_failing_dependency(
 	return false;
 }
 
-/* An operator's start gives the failed migration that it waits for another attempt. Returns true if it did. */
+/* If an operator's start is blocked by a failed migration, runs that migration once more. Returns
+ * true if it did. */
 static bool
 retry_migration(struct op *op, const struct app *failed)
 {
@@ -437,7 +445,8 @@ await_release(struct app *a, struct op *op, struct generation *g)
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
 
-/* An app that is stopped until its retries resume has no worker to replace, and still has to wait for other apps. */
+/* Returns true if a reload or a restart has to act as a start. An app that is stopped until its
+ * retries resume has no worker to replace, and must still wait for the apps in `after`. */
 static bool
 is_really_start(const struct app *a, const struct op *op)
 {
@@ -445,8 +454,8 @@ is_really_start(const struct app *a, const struct op *op)
 	       (op->kind == OP_RESTART ? !app_lives(a) : op->kind == OP_RELOAD && !op->step.undoes);
 }
 
-/* The first workers of a generation wait for its release command, too. Fills text when it refuses the
- * operation. */
+/* Decides whether the head can begin. It may have to wait for its deploy, for the apps in `after`,
+ * or for its release command. If it is refused, `text` says why. */
 static enum verdict
 judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 {
@@ -471,7 +480,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	g = generation_to_start(a, op);
 	if (has_order(a, op))
 		order = order_find(a, g, &other);
-	/* The apps that it was waiting for may have given way to the same deploy. */
+	/* A deploy is queued behind this start, and may have superseded the starts of the
+	 * dependencies too. Keep waiting, so that this start yields to it as well. */
 	if (op->told && op->kind == OP_START && g->conf->after && op->step.stage == STAGE_NONE &&
 	    op->next && op->next->step.stage != STAGE_NONE && op->next->kind == OP_RELOAD &&
 	    !a->release.of)
@@ -490,8 +500,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		op->unordered = op->kind == OP_START && a->retry.had_started;
 		if (op->step.stage != STAGE_NONE || starts_other_code(a))
 			return VERDICT_REFUSE;
-		/* The operation stays, so the app starts once the dependency is up, or at once if its
-		 * retries were not waiting for that. */
+		/* The command fails, but the operation stays queued. The app starts once the dependency
+		 * is up, or at once if its interrupted retries were not waiting for that. */
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 		a->ordered = !op->unordered;
 	}
@@ -509,7 +519,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	return VERDICT_WAIT;
 }
 
-/* Ends the head, which can't begin. If that was a start, the slots of the app count as failed, not as resting. */
+/* Fails the head, which cannot begin. After a start, the app's slots are marked as failed, so that
+ * they do not look stopped on purpose. */
 static void
 refuse_head(struct app *a, const char *text)
 {
@@ -522,8 +533,8 @@ refuse_head(struct app *a, const char *text)
 	opqueue_end_head(a, true, text);
 }
 
-/* A rollback takes back a reload or restart that waits for its release command, and ends the command. No worker of
- * the new generation has started yet. */
+/* A rollback cancels a reload or a restart that is waiting for its release command, and stops that
+ * command. No worker of the new generation has started yet. */
 static void
 take_release_back(struct app *a)
 {
@@ -532,7 +543,8 @@ take_release_back(struct app *a)
 	opqueue_end_head(a, true, ROLLOUT_TAKEN_BACK);
 }
 
-/* Returns true if the next operation brings another configuration of what the waiting head would start. */
+/* Returns true if the next operation brings a newer configuration than the one that the waiting
+ * head would start. */
 static bool
 head_is_outdated(const struct app *a)
 {
@@ -540,12 +552,13 @@ head_is_outdated(const struct app *a)
 
 	if (a->release.of || (next->kind != OP_RESTART && next->kind != OP_RELOAD))
 		return false;
-	/* A reload replaces all workers, too, so nobody needs the restart. */
+	/* A reload also replaces all workers, so it makes the restart unnecessary. */
 	return op->kind == OP_START || (op->kind == OP_RESTART && a->ordered);
 }
 
-/* A restart that waits for another app, perhaps for long, holds up no other operation, since the workers serve
- * meanwhile. Returns false if the head is no such restart. */
+/* Fails a restart that is waiting for another app, so that it does not block the next operation.
+ * That wait may be long, and the old workers are still serving. Returns false if the head is not
+ * such a restart. */
 static bool
 give_up_restart(struct app *a)
 {
@@ -562,7 +575,7 @@ give_up_restart(struct app *a)
 	return true;
 }
 
-/* The head waits to begin. Returns true if it has made room for the next operation. */
+/* The head is waiting to begin. Returns true if it has yielded to the next operation. */
 static bool
 yield_to_next(struct app *a)
 {
@@ -579,8 +592,9 @@ yield_to_next(struct app *a)
 		supersede_head(a);
 		return true;
 	}
-	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
-	 * command has run. It stays a reload if a slot is about to restart on its own. */
+	/* A reload that supersedes a start becomes a start itself, which gives the slots the new
+	 * generation before its release command has run. It stays a reload if some slot is about to
+	 * restart by itself. */
 	if (next->kind == OP_STOP || (next->kind == OP_REMOVE && a->ordered))
 		releasecommand_end(a, false);
 	else if (!head_is_outdated(a))
@@ -610,7 +624,7 @@ settle_head(struct app *a)
 	return yield_to_next(a);
 }
 
-/* A step of a deploy that has succeeded waits for the others. */
+/* A step that has succeeded stays at the head of its queue until the whole deploy commits. */
 static bool
 may_end(const struct app *a, const struct op *op)
 {
@@ -644,7 +658,7 @@ opqueue_advance(struct app *a)
 			rollout_end_hold(a);
 			continue;
 		}
-		/* No timeout ends a migration, so nothing else would let the stop through. */
+		/* A migration has no timeout, so the stop could otherwise wait forever. */
 		if (op->next && is_ending(op->next) && op->step.stage == STAGE_NONE &&
 		    a->rollout.state == ROLLOUT_FORWARD && migration_is_running(a)) {
 			rollout_fail(a, "stopped by an operator");
