@@ -1,6 +1,6 @@
 /*
- * oprequest: who waits for an answer. A request may hang on several operations (a reload of all
- * apps); it is answered once, when the last of them is over, with the first failure's words.
+ * Tracks what each request is waiting for. A request can cover several operations, as in a reload
+ * of all apps. It gets one reply when the last of them ends, with the first failure's text.
  */
 #include "broodd/core/ops/oprequest.h"
 
