@@ -1,6 +1,6 @@
 /*
- * order: the key `after`. An app starts when the apps that it names are up, and stops before them. An
- * app that nobody wants to run is not waited for. A restart waits before it stops the old workers.
+ * An app starts once the apps in its `after` are up, and stops before them. A stopped dependency is
+ * ignored. A restart waits for its dependencies before it stops the old workers.
  */
 #include "broodd/core/ops/order.h"
 
@@ -17,8 +17,8 @@ starts_app(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->step.starts;
 }
 
-/* Returns true if an operation that waits will start the app. A deploy counts only for a migration, and not if it
- * may be waiting for the app that asks. */
+/* Returns true if a queued operation will start the app. A deploy's step counts only for a migration.
+ * It does not count if `asker` is in a deploy too, because the step may be waiting for it. */
 static bool
 is_coming(const struct app *a, const struct app *asker)
 {
@@ -31,8 +31,9 @@ is_coming(const struct app *a, const struct app *asker)
 	return false;
 }
 
-/* A command has left the app without a worker, and its retries resume when its queue is empty. But a deploy in
- * that queue may be waiting for the operation that asks, unless that gives way (retry.h). */
+/* A command has left the app without a worker, and its retries resume once its queue is empty. So
+ * `asker` normally waits. But a deploy in that queue may itself be waiting for the asker's operation.
+ * To avoid a deadlock, the app then counts as failed, unless that operation will yield (retry.h). */
 static enum order
 state_until_retry(const struct app *a, const struct app *asker)
 {
@@ -42,8 +43,8 @@ state_until_retry(const struct app *a, const struct app *asker)
 	                                                                            : ORDER_WAITS;
 }
 
-/* Returns true if the migration has succeeded under this master, so that only a command has run it again. Its
- * failure then belongs to that command, and not to the boot of the app that asks. */
+/* Returns true if the migration has succeeded under this master, and has failed only when a command
+ * ran it again. That fails the command, but not the boot of `asker`. */
 static bool
 has_only_failed_again(const struct app *a, const struct app *asker)
 {
@@ -51,8 +52,8 @@ has_only_failed_again(const struct app *a, const struct app *asker)
 	       generation_has_served(a->served) && a->served->brought.number != 0;
 }
 
-/* A server is up when one of its workers serves, and a migration when it has done its work. It may have been
- * taken for a daemon before any app came after it. */
+/* A server is up once one of its workers is serving. A migration is up only once it has finished,
+ * even if its worker became ready as a daemon before any app came after it. */
 static enum order
 state_of(const struct app *a, const struct app *asker)
 {
@@ -66,7 +67,8 @@ state_of(const struct app *a, const struct app *asker)
 		return ORDER_UP;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
-		/* A deploy starts the other slots only after the apps that come after this one. */
+		/* A deploy starts the remaining slots only after the first workers of all apps, so
+		 * do not wait for those slots. */
 		bool is_held = (i > 0 || (a->rollout.to && a->rollout.new_len == 0)) &&
 		               s->state == SLOT_RESTING && deploy_stage_of(a) == STAGE_FIRST;
 		bool is_done = s->drained || slot_is_done(s) || is_held;
@@ -132,7 +134,7 @@ order_tell(struct app *a)
 	note_set_code(a->core, CODE_DEPENDENCY_WAITING);
 }
 
-/* Returns true if an earlier run has shown that the app is no daemon. */
+/* Returns true if the app has run to completion before, and so is not a daemon. */
 static bool
 has_run_to_end(const struct app *a)
 {
@@ -142,7 +144,8 @@ has_run_to_end(const struct app *a)
 	       (a->migrated_place != 0 && a->generation && !a->generation->conf->release);
 }
 
-/* An app with autostart = no must not make a start wait for the exit of what may be a daemon. */
+/* A follower makes `first` a migration, whose start waits for its exit. `first` may really be a
+ * daemon, so a stopped follower with autostart = no counts only if it is known to finish. */
 static bool
 will_follow(const struct app *a, const struct generation *g, const struct app *first)
 {
@@ -198,7 +201,7 @@ order_delays_stop(const struct app *a)
 	return false;
 }
 
-/* After reloads of single apps, each may come after the other. */
+/* Reloads of single apps can create a cycle of `after`. */
 bool
 order_break_cycle(struct core *c)
 {
