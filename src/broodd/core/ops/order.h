@@ -15,14 +15,14 @@ enum order {
 	ORDER_WAITS,
 	ORDER_FAILED, /* it will not come up by itself */
 };
-/* Returns the worst state among the apps that come before generation g of a, and in *ret the app that
- * is in it, or NULL if all are up. */
+/* Returns the worst state among the dependencies of g, a generation of `a`. Sets *ret to the app in
+ * that state, or to NULL if all are up. */
 enum order order_find(const struct app *a, const struct generation *g, const struct app **ret);
-/* Says once which app the first operation of a waits for, if it waits for one. Call this when no app can advance any
- * more. */
+/* Logs once which app the head of the queue is waiting for, if any. Call this when no app can
+ * advance any further. */
 void order_tell(struct app *a);
-/* Returns true if another app comes after this one, now or once its operations are over. A stopped app with
- * autostart = no counts only if this one has run to its end before. */
+/* Returns true if another app comes after this one, now or once its queued operations have run. A
+ * stopped app with autostart = no counts only if this one has run to completion before. */
 bool order_has_follower(const struct app *first);
 /* Returns true if the stop at the head of the app's queue has to wait for the stop of an app that comes after it. */
 bool order_delays_stop(const struct app *a);
