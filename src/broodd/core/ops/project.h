@@ -11,9 +11,10 @@ struct app;
 struct core;
 struct event;
 
-/* Takes EVENT_CONFIGURE. Returns 0, and the launches are the core's; or -ENOMEM, and nothing has changed. */
+/* Handles EVENT_CONFIGURE. Returns 0 and takes over the launches, or returns -ENOMEM and
+ * changes nothing. */
 int project_configure(struct core *c, const struct event *ev);
-/* Takes EVENT_ROLLBACK, EVENT_STOP, EVENT_DRAIN or EVENT_RESUME without an app. Returns 0 or -ENOMEM. */
+/* Handles EVENT_ROLLBACK, EVENT_STOP, EVENT_DRAIN or EVENT_RESUME without an app. Returns 0 or -ENOMEM. */
 int project_operate(struct core *c, const struct event *ev);
 /* Returns true if a rollback of the project would return the app to rollback_target() now. The caller
  * checks that the files of that generation are intact before it sends the event. */
