@@ -1,7 +1,7 @@
 /*
- * releasecommand: the command of the key `release`, for instance the migration of a database. It runs once for
- * each generation, before the first worker of that generation starts. The operation that wants such a
- * worker waits at the head of the queue meanwhile, and the workers of the old generation go on.
+ * Runs the command of the key `release`, such as a database migration. It runs once for each
+ * generation, before that generation's first worker starts. Meanwhile, the operation waits at the
+ * head of the queue, and the old workers keep serving.
  */
 #include "broodd/core/ops/releasecommand.h"
 
@@ -48,7 +48,7 @@ on_failure(struct app *a, struct generation *g, const char *what)
 	uint64_t delay_us;
 	char delay[32];
 
-	/* An operator who started several apps gets this text, too, so it names the app. */
+	/* The text names the app, because it may be the reply to a command that started several. */
 	text_format(r->failure, "%s: release command: %.*s%s", a->name,
 	    *advice ? ACTION_TEXT_MAX / 3 : ACTION_TEXT_MAX, what, advice);
 	switch (migration_judge(a, g, ++r->attempts, r->trying_us, what)) {
