@@ -10,14 +10,14 @@ struct app;
 struct core;
 struct generation;
 
-/* Runs that command. Another one of the app must not run. */
+/* Runs the release command of g. The app must have no other one running. */
 void releasecommand_begin(struct app *a, struct generation *g);
-/* Tells the command that runs, if any, to end; with `now` by force. */
+/* Stops the running release command, if any. With `now`, it is killed. */
 void releasecommand_end(struct app *a, bool now);
 /* EVENT_COMMAND_ENDED */
 void releasecommand_on_ended(struct app *a, bool ok, const char *what);
-/* Returns why the command of g has failed, once for each failure, else NULL. The text is valid until the
- * next command ends. */
+/* Returns why the command of g has failed, or NULL. Each failure is returned only once. The text is
+ * valid until the next command ends. */
 const char *releasecommand_take_failure(struct app *a, const struct generation *g);
 
 #endif
