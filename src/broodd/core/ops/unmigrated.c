@@ -21,7 +21,8 @@ is_overwritten_by(const struct app *b, const struct generation *g)
 	           next->release.place == b->served->release.place);
 }
 
-/* Any other generation has come with a later command, which the user may have given after restoring the files. */
+/* Only these two generations are marked. Any other came with a later command, and the user may have
+ * restored the files before that. */
 void
 unmigrated_on_spawn(struct worker *w)
 {
