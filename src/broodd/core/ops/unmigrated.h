@@ -1,9 +1,10 @@
 /*
- * unmigrated: which workers were started from files whose migration has failed.
+ * unmigrated: tracks which workers were started from files whose migration has failed.
  *
- * After an update in place, a crash, a probe or a limit starts the new files, even during their migration. brood
- * does not hold that back, because the old worker may have the very lock that the migration is waiting for. So
- * this is only shown. brood does not see when the files change, and counts from the start of the deploy.
+ * After an update in place, a crash, a failed probe or a limit starts the new files, even during
+ * their migration. brood does not delay that, because the old worker may hold the very lock that
+ * the migration is waiting for. It only shows these workers to the user. brood cannot see when the
+ * files changed, so it counts from the start of the deploy.
  */
 #ifndef BROOD_CORE_UNMIGRATED_H
 #define BROOD_CORE_UNMIGRATED_H
