@@ -1,5 +1,5 @@
 /*
- * shutdown: the end of the master.
+ * shutdown: stops all apps in order, and then makes the master exit.
  */
 #ifndef BROOD_CORE_SHUTDOWN_H
 #define BROOD_CORE_SHUTDOWN_H
@@ -11,12 +11,12 @@ struct request;
 
 /* Stops the apps whose turn it is. */
 void shutdown_in_order(struct core *c);
-/* Begins to end the master, or ends it faster; a slower mode than before changes nothing. r waits for the end, and may
- * be NULL. */
+/* Begins the shutdown, or speeds it up; a slower mode than the current one changes nothing. r gets
+ * its reply when the shutdown is complete, and may be NULL. */
 void shutdown_begin(struct core *c, enum shutdown_mode mode, struct request *r);
-/* Ends the master with ACTION_EXIT if nothing is left to wait for. */
+/* Adds ACTION_EXIT if nothing is left to wait for. */
 void shutdown_advance(struct core *c);
-/* Begins to end the master if the first start has failed, or if the key `exit_when` says so. */
+/* Begins the shutdown if the first start has failed, or if the condition of `exit_when` is met. */
 void shutdown_check_exit_when(struct core *c);
 
 #endif
