@@ -8,11 +8,13 @@
 
 #include "broodd/core/model/cluster.h"
 
-/* Returns an app without slots that rests; the first operation gives it what to run. NULL if out of memory. */
+/* Returns a stopped app without slots, or NULL if out of memory. Its first operation
+ * gives it a generation. */
 struct app *app_new(struct core *c, const struct core_target *t);
-/* Frees the app with its slots and operations. Its workers are gone. */
+/* Frees the app with its slots and operations. It must have no workers. */
 void app_free(struct app *a);
-/* An operation needs sockets for so many slots. The master keeps them until the queue of operations is empty. */
+/* Records that an operation needs sockets for this many slots. The master keeps them until the
+ * app's queue is empty. */
 void app_note_asked(struct app *a, unsigned slots);
 
 /* Adds resting slots that run g until there are len, without changing the target. Returns false if
@@ -22,11 +24,11 @@ bool app_add_slots(struct app *a, unsigned len, struct generation *g);
  * empty. The caller has reserved room with app_reserve(); if a slot still can't be allocated, the
  * app gets fewer slots. */
 void app_set_target(struct app *a, unsigned target_len, struct generation *g);
-/* Starts the slots that rest; with retry also those that gave up, ended or wait. An app with a schedule
- * starts none, since its workers wait for the next time. */
+/* Starts the resting slots. With `retry`, it also starts those that have given up, have exited or
+ * are backing off. It starts none for a scheduled job, which waits for its next run. */
 void app_start_slots(struct app *a, bool retry, const char *reason);
-/* Stops all workers, and starts no others until somebody wants that (APP_REST), or ever (APP_GO). with_delay: they keep
- * accepting for drain_delay. */
+/* Stops all workers, until the app is started again (APP_REST) or for good (APP_GO). With
+ * with_delay, they keep accepting for drain_delay. */
 void app_rest(
     struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay);
 /* Marks the resting slots as failed, except drained ones, so that they do not look stopped on purpose. Returns
@@ -38,12 +40,12 @@ void app_remove(struct app *a, unsigned deploy);
 /* Makes a worker the leader if the app has none. */
 void app_elect(struct app *a);
 
-/* Brings the slots up to date with what has happened. */
+/* Frees surplus slots, advances the rollout, adds workers for `workers = detect`, and elects a leader. */
 void app_settle_slots(struct app *a);
-/* Lets all that is under way in the app go on as far as it can now; called after each event. */
+/* Advances everything that is in progress in the app as far as it can go. Called after each event. */
 void app_advance(struct app *a);
-/* Tells the master where the app's output goes, if an accepted configuration does not come into force or is
- * taken back; called at the end of each step. */
+/* Tells the master where the app's output goes, after a new configuration was refused or rolled
+ * back. Called at the end of each step. */
 void app_settle_output(struct app *a);
 
 #endif
