@@ -11,7 +11,7 @@ struct app;
 
 enum down {
 	DOWN_NO,
-	DOWN_BOOTING, /* a boot is starting it; nothing has failed yet, but it may be hanging */
+	DOWN_BOOTING, /* a boot is starting it, and nothing has failed yet, although it may be hung */
 	DOWN_RETRYING, /* it comes back by itself once the cause is gone */
 	DOWN_FAILED, /* it is waiting for an operator */
 	DOWN_MAX,
