@@ -17,8 +17,8 @@
 struct death;
 struct slot;
 
-/* Judges the death of the slot's current worker, before the back-off counts it. Returns true if the slot has
- * given up, and is now SLOT_FAILED. */
+/* Judges the death of the slot's current worker. Call this before the back-off records it. Returns
+ * true if the slot has given up, and is now SLOT_FAILED. */
 bool giveup_judge(struct slot *s, const struct death *d);
 
 #endif
