@@ -92,7 +92,8 @@ outage_advance(struct app *a)
 	}
 	if (!is_tried && o->steady_us == 0)
 		end_outage(a);
-	/* While a worker is ready or on its first attempt, the next failure decides. */
+	/* Arm the timer only while all attempts are failing. If a worker is ready or on its first
+	 * attempt, its failure would report the outage instead. */
 	if (o->due_us == 0 || !is_failing || o->steady_us != 0 || o->is_reported)
 		timer_drop(&c->timers, &o->timer);
 	else if (!timer_is_armed(&o->timer))
