@@ -12,7 +12,7 @@ struct death;
 
 /* Notes that the current worker of a wanted slot has ended, or has failed to start. */
 void outage_on_death(struct app *a, const struct death *d);
-/* Reports the outage now, unless that has been done. cause is the last failure, for people. */
+/* Reports the outage now, unless it has already been reported. `cause` describes the last failure. */
 void outage_report(struct app *a, const char *cause);
 /* Ends the outage, or arms TIMER_OUTAGE for its report. Call this after every change of the app. */
 void outage_advance(struct app *a);
