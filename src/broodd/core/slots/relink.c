@@ -12,8 +12,8 @@
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/core/slots/slot.h"
 
-/* An operation chooses the release itself. Code with a `release` command needs a reload, which runs
- * that command first. */
+/* Returns true if slots may follow the link now. While an operation is queued, that operation chooses
+ * the release. An app with a release command needs a reload, which runs that command first. */
 static bool
 may_follow(const struct app *a)
 {
