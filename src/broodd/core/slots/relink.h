@@ -1,7 +1,7 @@
 /*
- * relink: a worker that exits with 0 by itself comes back with the release that the app's link
- * points to now. Queue workers are deployed this way. The other slots keep their workers, and their
- * release after a crash.
+ * relink: when a worker exits with 0 by itself, its slot restarts with the release that the app's
+ * link now points to. Queue workers are deployed this way. The other slots keep their workers, and
+ * restart the old release after a crash.
  *
  * The master prepares the new release just before it reports such an exit. A rejected one
  * (rollback.h) is not followed.
