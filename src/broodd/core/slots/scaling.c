@@ -1,10 +1,11 @@
 /*
- * scaling: the number of workers follows the load, for apps with a range such as `workers = 2-8`.
+ * Autoscaling, for apps with a range such as `workers = 2-8`.
  *
- * Every CORE_LOAD_MS the loop says how much processor time the workers have used. The app gets more of
- * them after two periods in a row in which they were busy for most of the time, or in which connections
- * waited at most looks, at least one per worker. It gets one less after a minute in which the others could have
- * done the work with ease. The bounds are far apart, so that the number does not swing.
+ * Every CORE_LOAD_MS, the master reports the workers' CPU time. The app gets more workers after two
+ * busy periods in a row. A period is busy if the workers used most of their CPU time, or if most
+ * samples found at least one waiting connection per worker. The app loses a worker after a minute
+ * in which the others could easily have done the work. The two thresholds are far apart, so that
+ * the number does not oscillate.
  */
 #include "broodd/core/slots/scaling.h"
 
@@ -16,7 +17,7 @@
 #define CALM_PERCENT 50
 #define BUSY_PERIODS 2
 #define CALM_PERIODS 12
-#define LOOKS_MIN    10 /* at the queues, in a period: fewer say nothing */
+#define LOOKS_MIN    10 /* the fewest queue samples in a period that are meaningful */
 
 static bool
 is_wanted(const struct app *a)
@@ -55,7 +56,7 @@ ask_for(struct app *a, unsigned workers, const char *reason)
 	a->scaling.busy = a->scaling.calm = 0;
 }
 
-/* Returns n, or the nearest number that the range allows: an operator may have left it. */
+/* Clamps n to the configured range. `brood scale` may have left the app outside it. */
 static unsigned
 in_range(const struct generation *g, unsigned n)
 {
@@ -64,7 +65,7 @@ in_range(const struct generation *g, unsigned n)
 	return n < g->most_workers ? n : g->most_workers;
 }
 
-/* percent: of the time for which each worker had a processor, on average. */
+/* `percent` is the workers' average CPU usage in the period. */
 static void
 judge(struct app *a, unsigned percent, bool queued)
 {
@@ -95,7 +96,8 @@ scaling_on_load(struct app *a, uint64_t busy_us)
 	uint64_t time_us = (a->core->now_us - s->since_us) * app_count_ready(a);
 	bool queued = s->looks >= LOOKS_MIN && s->full > s->looks / 2;
 
-	/* After a change, a period tells nothing of the new number. */
+	/* Judge only a steady app. During a change, the period says nothing about the new
+	 * number of workers. */
 	if (is_wanted(a) && !a->ops && a->rollout.state == ROLLOUT_NONE && time_us > 0 &&
 	    app_count_ready(a) == a->target_len)
 		judge(a, (unsigned)(busy_us * 100 / time_us), queued);
