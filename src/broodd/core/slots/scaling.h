@@ -1,5 +1,5 @@
 /*
- * scaling: lets the number of workers follow the load.
+ * scaling: adjusts the number of workers to the load.
  */
 #ifndef BROOD_CORE_SCALING_H
 #define BROOD_CORE_SCALING_H
@@ -10,13 +10,13 @@
 struct app;
 struct queue_sample;
 
-/* EVENT_QUEUES: counts at how many workers connections wait. */
+/* EVENT_QUEUES: records whether the app has at least one waiting connection per worker. */
 void scaling_on_queues(struct app *a, const struct queue_sample *items, size_t len);
-/* EVENT_LOAD: the workers have used so much processor time since the last one. */
+/* EVENT_LOAD: the workers have used busy_us of CPU time since the last such event. */
 void scaling_on_load(struct app *a, uint64_t busy_us);
-/* The time has come to ask for the load (ACTION_LOAD). */
+/* Asks the master for the load (ACTION_LOAD). */
 void scaling_on_timer(struct app *a);
-/* Arms the timer for the next look if the load decides about the number of workers. */
+/* Arms the timer for the next sample, if the app has autoscaling. */
 void scaling_advance(struct app *a);
 
 #endif
