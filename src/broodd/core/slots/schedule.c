@@ -1,13 +1,13 @@
 /*
- * schedule: what happens at the times of the keys `schedule` and `restart_at`.
+ * Runs scheduled jobs, and restarts workers for `restart_at`.
  *
- * A run of a job starts a worker in each slot of the app. It is over when all of these have ended and
- * none waits for its next try. Between two runs the slots have no worker. With overlap = allow, a run
- * that finds them busy takes slots beyond the app's target, which are freed when it is over.
+ * A run starts a worker in each of the app's slots. It is over when all of them have exited, and
+ * none is waiting to be retried. Between runs, the slots have no workers. With overlap = allow, a
+ * run that finds them busy uses extra slots, which are freed afterward.
  *
- * The core has no clock: EVENT_CLOCK tells the time of day when core_next_alarm() has come, and when
- * the clock was set. boot_s of that event tells the two apart: it grows with the time that has passed,
- * suspended time included, and not when somebody sets the clock.
+ * The core has no clock. EVENT_CLOCK gives it the time of day when core_next_alarm() is due, and
+ * whenever the system clock is set. The event's boot_s distinguishes the two cases, because it
+ * counts elapsed time, including suspension, and is not affected by setting the clock.
  */
 #include "broodd/core/slots/schedule.h"
 
@@ -22,10 +22,10 @@
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"
 
-#define LATE_S      60 /* a time that comes later than that was missed */
-#define RUNS_MAX    64 /* at a time; a job that hangs must not fill the machine */
+#define LATE_S      60 /* a run that is later than this counts as missed */
+#define RUNS_MAX    64 /* concurrent runs, so that a job that hangs cannot fill the machine */
 #define NEVER_S     (-1) /* alarm.due_s of a schedule that has no further time */
-#define CORRECTED_S (3 * 3600) /* a clock that is set by so much showed a wrong time before */
+#define CORRECTED_S (3 * 3600) /* a jump this large means that the clock was wrong before */
 
 /* Returns true if a restart has stopped the app and will start it again. */
 static bool
@@ -38,7 +38,7 @@ is_restarted(const struct app *a)
 	                     : op->phase == PHASE_STOPPED || op->phase == PHASE_RESTARTING);
 }
 
-/* Returns the times that the app waits for, or NULL. */
+/* Returns the schedule that currently applies to the app, or NULL. */
 static const struct cron *
 cron_of(const struct app *a)
 {
@@ -46,7 +46,7 @@ cron_of(const struct app *a)
 
 	if (!conf || a->core->shutdown != SHUTDOWN_NONE || releasecommand_is_missing(a->generation))
 		return NULL;
-	/* A run whose time comes while the last one is being stopped begins afterwards. */
+	/* Keep the schedule during a restart, so that a run that falls due meanwhile starts afterward. */
 	if (a->wanted != APP_RUN && !(conf->schedule.text && is_restarted(a)))
 		return NULL;
 	if (conf->schedule.text)
@@ -169,8 +169,9 @@ find_next(struct app *a, const struct cron *cron, const struct event *ev)
 		a->alarm.due_s += (int64_t)(core_random(a->core) % (jitter_s + 1));
 }
 
-/* Returns true if times count anew after the clock was set by set_s: as in cron(8), after a correction
- * of hours, and for a schedule that follows the clock when that was put back. */
+/* The clock has jumped by set_s. Returns true if the next run must be computed afresh. As in
+ * cron(8), that is so after a jump of hours. After a smaller jump backward, it is so only for a
+ * schedule that follows the clock, or is an interval. */
 static bool
 begins_anew(const struct cron *cron, int64_t set_s)
 {
@@ -178,7 +179,7 @@ begins_anew(const struct cron *cron, int64_t set_s)
 	       (set_s <= -LATE_S && (cron->follows_clock || cron->every_s > 0));
 }
 
-/* Tries the slots again whose workers ended for good or that gave up. */
+/* Restarts the slots that have exited for good, or have given up. */
 static void
 restart_ended(struct app *a)
 {
@@ -304,8 +305,8 @@ watch_timeout(struct app *a)
 
 /* --- `restart_at` -------------------------------------------------------------------------- */
 
-/* Replaces the workers that are older than the time of the restart, max_surge at a time. A rollout replaces all of
- * them anyway, unless it fails. */
+/* Replaces the workers that were started before `restart_at` fell due, max_surge at a time. It
+ * waits during a rollout, which replaces all of them anyway unless it fails. */
 static void
 advance_restart(struct app *a)
 {
