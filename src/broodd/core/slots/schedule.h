@@ -10,17 +10,17 @@ struct app;
 struct core;
 struct event;
 
-/* EVENT_CLOCK: finds what is due, and the next times of all apps. */
+/* EVENT_CLOCK: starts what is due, and computes each app's next time. */
 void schedule_on_clock(struct core *c, const struct event *ev);
-/* The `timeout` of a run may be over: ends the workers that have run for too long. */
+/* Stops the workers that have run for longer than `timeout`. */
 void schedule_on_timeout(struct app *a);
 /* The app is being stopped. A job with `schedule = @reboot` runs again when it is started. */
 void schedule_on_rest(struct app *a);
-/* Returns true if a worker of the app lives or waits for its next try. */
+/* Returns true if a run is in progress: some worker is still alive, or is waiting to be retried. */
 bool schedule_runs(const struct app *a);
-/* Starts a run. Where a slot is still busy with an earlier one, it takes an extra slot. */
+/* Starts a run. If a slot is still busy with an earlier run, this uses an extra slot. */
 void schedule_run(struct app *a, const char *reason);
-/* Begins what is due, as far as it can begin now. */
+/* Starts the run or the restart that is due, if it can start now. */
 void schedule_advance(struct app *a);
 
 #endif
