@@ -1,11 +1,11 @@
 /*
- * shortage: the system refuses a worker its process because descriptors, processes or memory have run
- * out. No program is at fault, and a shortage may pass, so the core tries again every
- * CORE_SPAWN_RETRY_MS and counts no restart. The operator reads the cause and a remedy once in
- * CORE_SHORTAGE_TELL_MS for each app, and at any time in the reason of the slot and its worker.
+ * Retries a worker that cannot be forked, because descriptors, processes or memory have run out. The
+ * program is not to blame, and the shortage may pass. So the core tries again every CORE_SPAWN_RETRY_MS,
+ * and counts no restart. It logs the cause and a remedy once per CORE_SHORTAGE_TELL_MS for each app.
+ * They are always available as the reason of the slot and its worker.
  *
- * Somebody who waits for the first start would wait for ever if the master's own limit of descriptors is too
- * low. So a slot gives up then, once nothing is under way that could free descriptors.
+ * If the master's own limit on descriptors is too low, someone who is waiting for the first start would
+ * wait forever. In that case, the slot gives up once nothing is in progress that could free descriptors.
  */
 #include "broodd/core/slots/shortage.h"
 
@@ -30,7 +30,8 @@ remedy_for(int error)
 	}
 }
 
-/* Returns true if a worker starts or ends, after which the master has fewer descriptors open. */
+/* Returns true if any worker is starting or stopping. The master closes some descriptors
+ * when that is over. */
 static bool
 may_free_descriptors(const struct core *c)
 {
