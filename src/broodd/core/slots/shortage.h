@@ -1,5 +1,5 @@
 /*
- * shortage: workers that wait because the system refuses them a process.
+ * shortage: handles workers that cannot be forked for lack of resources.
  */
 #ifndef BROOD_CORE_SHORTAGE_H
 #define BROOD_CORE_SHORTAGE_H
@@ -10,10 +10,10 @@ struct app;
 struct slot;
 struct worker;
 
-/* The system refused w a process, for now: tries again later. text says what failed, error is its
- * errno. */
+/* Forking w has failed with the errno `error`, so this schedules another attempt. `text`
+ * describes the failure. */
 void shortage_on_refusal(struct worker *w, const char *text, int error);
-/* Returns true if w has been refused a process for that error again and again, and would be for ever. */
+/* Returns true if forking w keeps failing with this error, and waiting will not help. */
 bool shortage_is_lasting(const struct worker *w, int error);
 
 #endif
