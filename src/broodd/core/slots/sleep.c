@@ -32,7 +32,7 @@ idle_stop_us(const struct app *a)
 	return a->generation ? a->generation->conf->idle_stop_ms * 1000 : 0;
 }
 
-/* Returns false if the app has only the offered socket, and it is a guess that the program uses it. */
+/* Returns false if the app has only the offered socket, and the program has not been seen to use it. */
 static bool
 uses_our_sockets(const struct app *a)
 {
