@@ -1,5 +1,6 @@
 /*
- * slot: see the header. rollout.c decides which generation a slot runs, and backoff.c how long it waits.
+ * Starts, replaces and stops the workers of one slot. rollout.c decides which generation the slot
+ * runs, and restart.c what happens when its worker dies.
  */
 #include "broodd/core/slots/slot.h"
 
@@ -75,7 +76,7 @@ void
 slot_set_generation(struct slot *s, struct generation *g)
 {
 	generation_assign(s->app->core, &s->generation, g);
-	/* The deaths of another program say nothing about this one. */
+	/* The old generation's deaths must not delay the new one. */
 	backoff_clear(&s->backoff);
 	s->app->crash_log = (struct crash_log){0};
 	s->failed_checks = 0;
@@ -99,7 +100,7 @@ slot_adopt(struct slot *s, struct generation *g)
 	generation_unref(c, keep);
 }
 
-/* Returns true if the slot uses the socket of a neighbour, or shall. */
+/* Returns true if the slot is using a neighbor's socket, or will be paired under generation g. */
 static bool
 shares_sockets(const struct slot *s, const struct generation *g)
 {
@@ -121,7 +122,7 @@ slot_back_off(struct slot *s, uint64_t delay_us, const char *reason)
 	note_slot(s, NOTE_RESTART_DELAYED, false, "%s", text);
 }
 
-/* Returns true if a draining worker still takes what comes to that seat. */
+/* Returns true if a draining worker is still accepting from that seat. */
 static bool
 seat_is_read(const struct slot *s, unsigned seat)
 {
@@ -151,7 +152,8 @@ wants_aside(const struct slot *s, const struct generation *g)
 	       !shares_sockets(s, g) && requirement_needs_gate(g, requirement_inherit(s, g));
 }
 
-/* An old worker that still has the other seat could answer the readiness check. */
+/* The worker cannot start on the other seat while an old worker has it, because that one could
+ * answer the readiness check. */
 bool
 slot_starts_aside(const struct slot *s, const struct generation *g)
 {
@@ -167,7 +169,7 @@ slot_starting_seat(const struct slot *s)
 	return !s->next && slot_starts_aside(s, s->generation) ? s->seat ^ 1 : s->seat;
 }
 
-/* New clients wait at the seat that the draining worker does not read. */
+/* Sends new clients to the seat that no draining worker reads, where they wait for the next worker. */
 static void
 move_clients_aside(struct slot *s)
 {
@@ -260,7 +262,7 @@ slot_rest(struct slot *s, enum cause cause, const char *reason, bool with_delay)
 
 /* --- a worker became ready ----------------------------------------------------------------- */
 
-/* The replacement takes over; the old one drains and holds nobody up. */
+/* Gives the slot to the replacement. The old worker drains or stands by, without delaying the slot. */
 static void
 switch_over(struct slot *s)
 {
@@ -285,7 +287,8 @@ switch_over(struct slot *s)
 	slot_adopt(s, new->generation);
 }
 
-/* The pause before the slot's start may be over by now. If not, its end is the time of the timer. */
+/* Lets a worker that was started early have new connections if the restart delay is over.
+ * Otherwise, arms the timer for the end of that delay. */
 static void
 settle_early(struct slot *s)
 {
@@ -303,7 +306,7 @@ slot_on_ready(struct slot *s, struct worker *w)
 	if (s->next == w)
 		switch_over(s);
 	s->seat = w->seat;
-	/* A job has succeeded when it ends, and not when it has run for a while. */
+	/* A scheduled job has succeeded only when it exits, so being ready does not reset its back-off. */
 	if (!schedule_is_set(s->generation))
 		backoff_on_ready(&s->backoff);
 	slot_set_state(s, SLOT_SERVING, w->reason);
@@ -312,7 +315,7 @@ slot_on_ready(struct slot *s, struct worker *w)
 	app_elect(s->app);
 }
 
-/* --- other news of the slot ------------------------------------------------------------------ */
+/* --- other events ---------------------------------------------------------------------------- */
 
 void
 slot_on_left_gone(struct slot *s)
@@ -321,7 +324,7 @@ slot_on_left_gone(struct slot *s)
 		slot_start(s, "the previous worker has exited");
 }
 
-/* Only a crash is followed by an early start. After a failed start the next one would fail, too. */
+/* The slot starts early only after a crash. After a failed start, the next one would fail too. */
 void
 slot_on_waiting(struct slot *s, unsigned seat)
 {
@@ -344,7 +347,8 @@ void
 slot_on_timer(struct slot *s)
 {
 	if (s->state == SLOT_BACKOFF && s->spare) {
-		slot_set_state(s, SLOT_RESTING, "retrying"); /* when the app has time for it */
+		/* spare_advance() starts it when it may. */
+		slot_set_state(s, SLOT_RESTING, "retrying");
 	} else if (s->state == SLOT_BACKOFF) {
 		char text[ACTION_TEXT_MAX] = "retrying";
 
