@@ -1,21 +1,21 @@
 /*
- * spare: workers that have booted and wait with their listen(), so that a slot whose worker
+ * spare: keeps workers that have booted and are waiting in listen(), so that a slot whose worker
  * dies is served again at once.
  *
- * A spare lives in a place: a struct slot of its own array, which serves nobody. It is parked when it
- * asks to listen; the place is SERVING then. The slot that needs it takes the worker out of its place,
- * answers its listen() with the slot's socket, and is as good as serving; the place starts another.
+ * Each spare has a "place": a struct slot in app->spares, which gets no clients. The spare is parked
+ * when it asks to listen, and its place then counts as serving. A slot that needs a worker takes the
+ * spare, and answers its listen() with the slot's socket. The place then starts another spare.
  *
  *   place    resting ---> starting ---> serving ---> resting     a slot took it
  *                            |             |
  *                            +--> backoff, failed, exited        it died on its own
  *
- * Spares come last: they are started when the app's slots have been, never during a rollout, and
- * nobody waits for them. Each start of one makes up for one that a slot took or for one that died.
+ * Spares have the lowest priority. They start after the app's slots, never during a rollout, and no
+ * operation waits for them.
  *
- * A worker knows itself by a number that it can't be told again: that of its slot, and a spare's is
- * one beyond the slots, which it keeps. Among the workers of one generation that are not leaving
- * each slot and each place has a number of its own.
+ * A worker's number cannot be changed once it has started. It is normally its slot's index. A spare
+ * gets a number beyond the slots, and keeps it when it takes over. Within one generation, no two
+ * slots or places have workers with the same number, apart from workers that are leaving.
  */
 #include "broodd/core/slots/spare.h"
 
@@ -86,8 +86,9 @@ spare_park(struct worker *w)
 	slot_set_state(w->slot, SLOT_SERVING, w->reason);
 }
 
-/* Returns a place with a parked spare for s, or NULL. Best is a spare with the number of the slot itself, which was
- * added a moment ago. Next comes a spare whose number no other slot has. */
+/* Returns a place with a parked spare for s, or NULL. It prefers the spare whose number is the
+ * slot's own index, which exists if the slot has just been added. Next, it prefers one whose number
+ * belongs to no slot. */
 static struct slot *
 find_parked(const struct slot *s)
 {
@@ -143,7 +144,7 @@ spare_take(struct slot *s, const char *reason)
 	return place;
 }
 
-/* --- how they are ---------------------------------------------------------------------------- */
+/* --- stopping and deaths --------------------------------------------------------------------- */
 
 void
 spare_rest(struct slot *place, enum cause cause, const char *reason)
@@ -165,7 +166,7 @@ spare_make_room(struct app *a, const struct generation *g)
 	for (unsigned i = 0; i < a->spares_len; i++) {
 		const struct worker *w = a->spares[i]->current;
 
-		/* A parked one is taken by the slot of its number. */
+		/* A parked spare can stay, because the new slot with its number will take it. */
 		if (w && w->generation == g && w->number < a->slots_len &&
 		    w->state != WORKER_PARKED)
 			spare_rest(a->spares[i], CAUSE_SCALE, "its number now belongs to a slot");
@@ -180,8 +181,8 @@ spare_retry(struct app *a)
 			spare_rest(a->spares[i], CAUSE_NONE, "retry requested");
 }
 
-/* A place follows the rules of a slot, with a back-off of its own. A spare that was parked counts as one that has
- * served. */
+/* A place restarts like a slot, with its own back-off. The death of a parked spare counts as a
+ * crash, and any other as a failed start. */
 void
 spare_on_gone(struct slot *place, const struct death *d)
 {
@@ -213,7 +214,7 @@ spare_on_gone(struct slot *place, const struct death *d)
 
 /* --- how many -------------------------------------------------------------------------------- */
 
-/* Returns how many spares the app is to have: none if no slot will ever need one. */
+/* Returns how many spares the app should have. It needs none if no slot has or expects a worker. */
 static unsigned
 count_wanted(const struct app *a)
 {
@@ -229,8 +230,8 @@ count_wanted(const struct app *a)
 	return any ? a->generation->conf->spares : 0;
 }
 
-/* Returns true if a spare may start now. The slots come first. An app that goes on for a while as the master stops
- * needs no new spare. */
+/* Returns true if a spare may start now. It must wait until the slots have started. No spare starts
+ * during a shutdown, even if its app keeps running for a while. */
 static bool
 may_start(const struct app *a)
 {
