@@ -1,6 +1,7 @@
 /*
- * invariant: what must hold after every step, whatever happened. Checked by the simulator after
- * each event, by debug builds of the master, and on demand. It reads and never repairs.
+ * invariant: the conditions that must hold after every step. The simulator checks them after each
+ * event, and so do debug builds of the master. They can also be checked on demand. This file only
+ * reads the state, and never repairs it.
  */
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/spare.h"
@@ -26,7 +27,7 @@ check_leaving(const struct slot *s)
 	return NULL;
 }
 
-/* The worker of a slot may listen as soon as it asks. Only a spare has to wait. */
+/* A slot's worker may listen as soon as it asks. Only a spare has to wait. */
 static const char *
 check_answered(const struct worker *w)
 {
@@ -148,7 +149,7 @@ nth(const struct app *a, unsigned i)
 	return i < a->slots_len ? a->slots[i] : a->spares[i - a->slots_len];
 }
 
-/* Only where there are spares: every pair is looked at. */
+/* Checks that the workers' numbers are unique. Only an app with spares needs every pair compared. */
 static const char *
 check_numbers(const struct app *a)
 {
@@ -215,7 +216,8 @@ table_has(const struct steer_table *t, const struct worker *w)
 	return false;
 }
 
-/* Returns true if the slot's worker gets no new connections for now, since others do. */
+/* Returns true if the slot's worker was started early, and gets no new connections yet
+ * because others do. */
 static bool
 is_spared(const struct slot *s)
 {
@@ -227,7 +229,7 @@ is_spared(const struct slot *s)
 	return false;
 }
 
-/* New connections go where somebody reads, and to all who are ready. */
+/* New connections must go to every ready worker, and only to seats that some worker reads. */
 static const char *
 check_steering(const struct app *a)
 {
