@@ -15,7 +15,7 @@ enum member_kind {
 	MEMBER_BOOL,
 	MEMBER_INT,
 	MEMBER_UINT, /* up to 32 bits, or an enum */
-	MEMBER_STATE, /* a boolean that tells whether an enum has one of some values */
+	MEMBER_STATE, /* a boolean: whether an enum has one of a set of values */
 	MEMBER_WIDE, /* 64 bits, signed or not */
 	MEMBER_TEXT, /* an array of char */
 	MEMBER_TIMER, /* struct timer */
@@ -23,15 +23,15 @@ enum member_kind {
 	MEMBER_ADDRESSES, /* struct addresses */
 	MEMBER_BUDGET, /* struct boot_budget */
 	MEMBER_HISTORY, /* HISTORY_LEN of struct history_entry */
-	MEMBER_REBUILT, /* not in the snapshot: it follows from the rest, or from the new master */
+	MEMBER_REBUILT, /* not in the snapshot: derived from the rest, or supplied by the new master */
 };
 
 struct member {
 	const char *name;
 	enum member_kind kind;
 	size_t offset, size;
-	/* MEMBER_UINT: the largest valid value. MEMBER_STATE: a bit for each of those values; "true" restores the
-	 * lowest, unless a later row for the member is true, too. */
+	/* MEMBER_UINT: the largest valid value. MEMBER_STATE: a bit for each value in the set. "true"
+	 * restores the lowest of them, unless a later row for the same member is also true. */
 	uint64_t max;
 };
 
