@@ -9,9 +9,9 @@
 
 struct core;
 
-/* Repeats the actions whose outcome the old master still owed, and postpones the deadlines that nobody
- * could meet since saved_us, the time of the snapshot. With is_stale, also discards what may
- * have changed after the snapshot. */
+/* Repeats the actions whose outcome the old master had not reported. Also postpones the deadlines
+ * that have passed since saved_us, the time of the snapshot. With is_stale, it discards the state
+ * that may have changed after the snapshot. */
 void resume_core(struct core *c, uint64_t saved_us, bool is_stale);
 
 #endif
