@@ -22,7 +22,7 @@
 #include "broodd/core/deploy/rollout.h"
 #include "broodd/core/life/worker.h"
 
-/* Returns the worker that keeps the app busy, or NULL. */
+/* Returns a worker of the slot that an upgrade has to wait for, or NULL. */
 static const struct worker *
 find_busy(const struct slot *s)
 {
@@ -36,8 +36,9 @@ find_busy(const struct slot *s)
 	return NULL;
 }
 
-/* Returns true if the app's only operation is a start that has no client, and is waiting for another app or for the
- * next attempt of its release command. The wait lasts for the whole outage, so the snapshot saves it. */
+/* Returns true if the app's only operation is a start that has no client, and is waiting for
+ * another app or for the next attempt of its release command. That wait can last for a whole
+ * outage, so an upgrade saves it in the snapshot instead of waiting. */
 static bool
 only_awaits_retry(const struct app *a)
 {
@@ -151,7 +152,7 @@ fits_place(const struct inherited_app *x, const struct inherited_worker *w, cons
 	return false;
 }
 
-/* Returns true if the slot has the worker that its state asks for. */
+/* Returns true if the slot has a current worker exactly if its state requires one. */
 static bool
 is_complete(const struct inherited_app *x, unsigned at)
 {
@@ -397,8 +398,8 @@ link_worker(struct worker *w, enum inherited_place place)
 		a->leader = w;
 }
 
-/* After a stale snapshot, the old master may have given an idle worker a process. The new master stops
- * that as an orphan, so the worker needs another id. */
+/* After a stale snapshot, the old master may have forked an idle worker. The new master stops that
+ * process as an orphan, so the worker needs a new id. */
 static int
 restore_worker(struct restorer *r, struct app *a, const struct inherited_worker *from)
 {
@@ -477,7 +478,7 @@ restore_app(struct restorer *r, const struct inherited_app *x, struct app **ret)
 	return rc;
 }
 
-/* A request for which no operation exists, or no memory, gets no reply. */
+/* A request gets no reply if its operation does not exist, or if memory runs out. */
 static void
 restore_waits(struct core *c, const struct inherited_core *x)
 {
@@ -513,7 +514,7 @@ compare_ids(const struct worker *a, const struct worker *b)
 	return (a->id > b->id) - (a->id < b->id);
 }
 
-/* Inserting the items of a heap in their order gives the same heap, so ties fire as they would have. */
+/* Inserting the timers in their old array order rebuilds the same heap, so ties fire as they would have. */
 static void
 restore_order(struct restorer *r)
 {
