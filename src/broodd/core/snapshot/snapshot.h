@@ -3,9 +3,9 @@
  * where the old one stopped, with the same operations, rollouts, deadlines and counters.
  *
  * The new master describes the old core with the structs below, and passes them with its first
- * EVENT_CONFIGURE. They embed the structs of model/, of which only the members that members.c saves
- * count. A pointer to a generation points into inherited_app.generations. A timer is armed if its index
- * is not 0, and the indexes order timers that are due at the same time.
+ * EVENT_CONFIGURE. They embed the structs of model/, but only the members that members.c saves are
+ * valid. A pointer to a generation points into inherited_app.generations. A timer is armed if its
+ * index is not 0. Timers that are due at the same time fire in the order of their indexes.
  */
 #ifndef BROOD_CORE_SNAPSHOT_H
 #define BROOD_CORE_SNAPSHOT_H
@@ -19,7 +19,7 @@ enum inherited_place { INHERITED_CURRENT, INHERITED_NEXT, INHERITED_LEAVING, INH
 struct inherited_worker {
 	struct worker it;
 	enum inherited_place place;
-	bool spare; /* slot counts the places of spares */
+	bool spare; /* `slot` is an index into the spares' places */
 	unsigned slot;
 };
 
@@ -33,7 +33,7 @@ struct inherited_generation {
 struct inherited_op {
 	struct op it;
 	bool is_first_start; /* the master's first start waits for it */
-	bool first_start_failed; /* in another app */
+	bool first_start_failed; /* that start has already failed in another app */
 };
 
 struct inherited_app {
@@ -49,8 +49,8 @@ struct inherited_app {
 	size_t workers_len;
 };
 
-/* A snapshot has no requests, because they end with their clients. The new master can make its own wait for
- * the restored operations. */
+/* A snapshot has no requests, because they end with their clients' connections. The new master can
+ * attach its own requests to the restored operations. */
 struct inherited_wait {
 	request_id request;
 	char app[49];
@@ -67,15 +67,15 @@ struct inherited_core {
 	size_t waits_len;
 };
 
-/* Returns why an upgrade has to wait, such as an operation whose client would get no reply; NULL if it
- * does not. All reasons pass within the timeouts of the configuration. The text is static. */
+/* Returns why an upgrade has to wait, such as an operation whose client would get no reply; or
+ * NULL. Each reason ends within the configured timeouts. The text is static. */
 const char *core_why_busy(const struct core *c);
 
 /* Returns the generation with this number, or the app's first if there is none. Returns NULL for 0. */
 struct generation *inherited_find_generation(struct inherited_app *x, uint64_t number);
 /* Frees the arrays of a description, but not the launches of its generations. */
 void inherited_done(struct inherited_core *x);
-/* Returns NULL, or what is wrong with a description that came from elsewhere. */
+/* Validates a description that came from outside. Returns what is wrong with it, or NULL. */
 const char *inherited_check(const struct inherited_app *x);
 /* Restores a temporary core at now_us. Returns NULL, or which invariant would not hold. The targets need
  * only conf and workers. */
