@@ -13,12 +13,12 @@
 #include "broodd/core/life/worker.h"
 #include "broodd/core/sockets/steeringset.h"
 
-#define REDISTRIBUTE_LOOKS \
-	16 /* looks at a queue that nobody reads, between two attempts to give it away */
-#define HANDSHAKE_US 250 /* between steering away from a socket and moving its queue (R4) */
+#define REDISTRIBUTE_LOOKS 16 /* samples between attempts to move a queue that no worker reads */
+#define HANDSHAKE_US       250 /* between steering away from a socket and moving its queue (R4) */
 
-/* A connection is stranded (R9): the master makes a worker of the shared epoll set look again. The core does not know
- * which one is idle, so each look asks the next one. Sticky clients belong to the worker of their own slot. */
+/* A connection is stranded (R9), so wake a worker whose epoll set has that socket. The core does
+ * not know which worker is idle, so each sample tries the next one. With `balance = sticky`, only
+ * the slot's own worker may take it. */
 static void
 kick(struct app *a, unsigned slot, unsigned seat, unsigned looks)
 {
@@ -61,7 +61,7 @@ has_ring(const struct app *a)
 	return false;
 }
 
-/* Lets the slots that use that socket start a worker before their pause is over. */
+/* Lets the slots that use this socket start a worker before their restart delay is over. */
 static void
 tell_waiting(struct app *a, const struct queue_sample *q)
 {
@@ -70,7 +70,7 @@ tell_waiting(struct app *a, const struct queue_sample *q)
 			slot_on_waiting(a->slots[i], q->seat);
 }
 
-/* Returns a worker that may read that seat itself: a slot's, or one that leaves. */
+/* Returns a serving or draining worker that accepts from the sampled seat, or NULL. */
 static const struct worker *
 reader_of(const struct app *a, const struct queue_sample *q)
 {
@@ -106,8 +106,8 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 		*looks = q->len > 0 ? *looks + 1 : 0;
 		if (q->len < *len)
 			a->accepted_us = a->core->now_us;
-		/* A request may kill a worker before the master has seen it ready. The program can
-		 * start, since it has accepted that request. */
+		/* A request can crash a worker before the master has seen it become ready. Accepting
+		 * that request shows that the program can start, so reset the restart delay. */
 		if (q->len < *len && a->slots[q->slot]->backoff.boot_run > 0)
 			a->slots[q->slot]->backoff.failed_run = 0;
 		*len = q->len;
@@ -141,18 +141,19 @@ find_reader(struct slot *s, unsigned seat)
 	s->unemptied_by = 0;
 }
 
-/* Sees to it that somebody takes what waits at that seat. Returns its reader if the queue should move
- * when its turn comes, or NULL. */
+/* Makes sure that some worker accepts the clients that are queued at this seat. If the queue is a
+ * candidate for being moved, returns its worker; help_seats() chooses among those. Otherwise
+ * returns NULL. */
 static const struct worker *
 help_seat(struct app *a, const struct queue_sample *q, enum pace best)
 {
 	struct slot *s = q->slot < a->slots_len ? a->slots[q->slot] : NULL;
 	const struct worker *reader = s && q->seat < 2 ? reader_of(a, q) : NULL;
 	bool is_stalled = reader && reader->state == WORKER_STALLED;
-	/* A parked seat has no slot that could count: it is always the second look. */
+	/* A seat without a slot has no counter, so treat each sample as the second one. */
 	unsigned looks = s && q->seat < 2 ? s->queued[q->seat] : 2;
 	bool is_own = s && track_own_queue(s, q) && !reader;
-	/* If queues cannot be moved, the attempt logs why. */
+	/* Try even on a host that cannot move queues, because the attempt logs why it fails. */
 	bool is_left = !reader || progress_is_overdue(reader, a->core->now_us);
 
 	if (q->len == 0 || looks < 2 || is_own)
@@ -166,14 +167,15 @@ help_seat(struct app *a, const struct queue_sample *q, enum pace best)
 	           (looks == 2 || looks % REDISTRIBUTE_LOOKS == 0)) {
 		redistribute(a, q->slot, q->seat);
 	} else if (s && !reader) {
-		/* The connections still wait after an attempt to give them away. */
+		/* The queue still has no reader, after any attempt to move it. */
 		tell_waiting(a, q);
 		find_reader(s, q->seat);
 	}
 	return NULL;
 }
 
-/* Only the queue that has stood still for longest moves, since its receivers are no longer free afterward. */
+/* Only the queue that has been stuck the longest moves, because the workers that receive it are no
+ * longer free afterward. */
 static void
 help_seats(struct app *a, const struct queue_sample *items, size_t len)
 {
@@ -205,7 +207,7 @@ queues_can_move(const struct app *a)
 	return false;
 }
 
-/* If no worker serves, and connections fill half of a queue, new clients are held off, so that they try again. */
+/* If no worker is serving and a queue is more than half full, holds off new clients, so that they retry. */
 static void
 look_at_fullness(struct app *a, const struct queue_sample *items, size_t len)
 {
