@@ -32,14 +32,13 @@ bool pair_has_successor(const struct worker *w);
 bool pair_must_wait(const struct worker *w);
 /* Advances starting workers that cannot be tested, and draining ones that are waiting for peers. */
 void pair_advance(struct app *a);
-/* Returns a worker that accepts from that seat of slot `home`, or will when it has started; if there are
- * several, the one that does it best: a ready one before one that leaves or is stalled. NULL if there is
- * none. */
+/* Returns the worker that accepts from that seat of slot `home`, or will once it has started; or
+ * NULL. If there are several, it prefers a ready one to one that is draining or stalled. */
 const struct worker *app_find_reader(const struct app *a, unsigned home, unsigned seat);
-/* The same, of those for which fits() returns true. */
+/* The same, among the workers for which fits() returns true. */
 const struct worker *app_find_reader_that(const struct app *a, unsigned home, unsigned seat,
     bool (*fits)(void *arg, const struct worker *w), void *arg);
-/* Returns true if another process has the socket of w, too. */
+/* Returns true if another worker's process also has w's socket. */
 bool worker_has_company(const struct worker *w);
 
 #endif
