@@ -33,7 +33,8 @@ ready_since_us(const struct app *a)
 	return since_us;
 }
 
-/* A worker that runs alone starts after all the old ones have exited, while the app still has their generation. */
+/* Returns true if the app's next worker binds its ports without the master. This reads the slot's
+ * generation, because such a worker starts while the app still has the old one. */
 static bool
 binds_by_itself(const struct app *a)
 {
@@ -59,7 +60,8 @@ portpolicy_close_time_us(const struct app *a, const struct idle_port *port)
 	return ready_us == 0 ? PORT_STAYS : ready_us + PORT_GRACE_MS * UINT64_C(1000);
 }
 
-/* Only a generation that is on its way out gives up a port, so two apps that both want one still conflict. */
+/* Only a generation that is being replaced or removed gives up a port. If two apps both want it,
+ * they still conflict. */
 bool
 portpolicy_yields(
     const struct app *owner, const void *launch, const struct app *taker, bool is_shared)
@@ -74,7 +76,7 @@ portpolicy_yields(
 	}
 	if (owner->wanted == APP_GO || is_restarting || (is_shared && owner->alive == 0))
 		return true;
-	/* An earlier generation carries the ports through a restart, until its successor has served. */
+	/* During a restart, the earlier generation holds the ports until the new one has served. */
 	if (owner->generation->launch != launch)
 		return !owner->generation->unproven || owner->ops;
 	return step && step_of(taker) && (step->kind == OP_RELOAD || step->kind == OP_REMOVE);
