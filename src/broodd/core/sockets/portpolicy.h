@@ -14,7 +14,7 @@
 
 struct app;
 
-/* A worker is ready with its first port, and gets this much time to open its other ones. */
+/* A worker is ready once it has its first port, and then gets this long to open the others. */
 #define PORT_GRACE_MS 2000
 #define PORT_STAYS    UINT64_MAX
 
@@ -25,11 +25,11 @@ struct idle_port {
 	bool is_abandoned; /* the program closed it, or only a helper used it */
 };
 
-/* Returns the time at which the generation gives up the port, which may be in the past, or
- * PORT_STAYS. The answer holds until a worker or slot of the app changes its state. */
+/* Returns when the generation gives up the port, which may be in the past, or PORT_STAYS. The
+ * result is valid until one of the app's workers or slots changes state. */
 uint64_t portpolicy_close_time_us(const struct app *a, const struct idle_port *port);
-/* Returns true if a worker of `taker` may listen on a port that `launch`, a generation of another app, holds.
- * is_shared: the current generation of taker has the port too. */
+/* Returns true if a worker of `taker` may listen on a port that is held by `launch`, a generation
+ * of `owner`. is_shared means that the current generation of `taker` also has the port. */
 bool portpolicy_yields(
     const struct app *owner, const void *launch, const struct app *taker, bool is_shared);
 
