@@ -12,7 +12,7 @@
 #include "broodd/core/sockets/steeringset.h"
 #include "lib/util/units.h"
 
-#define TURNS_MISSED 2 /* beyond those of the waiting clients, before a worker is passed over */
+#define TURNS_MISSED 2 /* extra accepts per slot before a worker is passed over */
 #define SOON_MS      100
 
 uint64_t
@@ -54,7 +54,7 @@ progress_may_stall_soon(const struct worker *w)
 	       !steer_is_sticky(w->app) && has_other_socket(w);
 }
 
-/* If clients have nowhere else to go, only a long stall matters. */
+/* If no other socket is served, a stall cannot redirect any clients, so only a long one is recorded. */
 static void
 detect_stall(struct worker *w, const struct queue_sample *q)
 {
@@ -70,8 +70,9 @@ detect_stall(struct worker *w, const struct queue_sample *q)
 	stall_mark(w, false, text);
 }
 
-/* One shared queue would have served all waiting clients after that many accepts. This compares
- * counts rather than times, so it holds for requests of any length. */
+/* Marks a stalled worker as passed over once the others have accepted more clients than are waiting
+ * in total. A single shared queue would have served its clients by then. Comparing counts rather
+ * than times works for requests of any length. */
 static void
 update_passed_over(struct worker *w, bool has_accepted, uint64_t waiting)
 {
