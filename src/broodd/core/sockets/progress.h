@@ -5,9 +5,9 @@
  * Progress is a connection that the worker has accepted, or a response that it reports during a long
  * turn of its event loop. Connections that the master moves do not count.
  *
- * WORKER_STALLED only means that a client has had to wait for stall_after, so at a traffic peak every
- * worker is in that state. Each sign of progress restarts the stall's clock. People hear of a stall
- * only when that clock reaches CORE_STALL_LONG_MS, and the watchdog reads the same clock.
+ * WORKER_STALLED means only that a client has had to wait for stall_after, so at a traffic peak,
+ * every worker is in that state. Each sign of progress restarts the stall's clock. A stall is logged
+ * and shown only when that clock reaches CORE_STALL_LONG_MS. The watchdog reads the same clock.
  */
 #ifndef BROOD_CORE_PROGRESS_H
 #define BROOD_CORE_PROGRESS_H
