@@ -33,7 +33,8 @@ is_unseen_replacement(const struct worker *w)
 	       !w->startup.is_opaque;
 }
 
-/* A changed command may be a job, which ignores the offered socket. */
+/* After a change of command, the program may be a job. The offered socket therefore counts only
+ * within one lineage. */
 bool
 sighting_is_required(const struct worker *w)
 {
@@ -81,7 +82,7 @@ sighting_test_new(struct worker *w)
 		start_test(w);
 }
 
-/* The gate has already logged its other assumptions. */
+/* This logs only the case that the gate has not logged as an assumption already. */
 void
 sighting_note_assumption(struct worker *w)
 {
@@ -95,7 +96,8 @@ sighting_note_assumption(struct worker *w)
 struct worker *
 sighting_on_result(struct worker *w, const struct event *ev)
 {
-	/* Another command may have taken the slot since the old worker's test began. */
+	/* Ignore an old worker's result if the slot has moved on to another command since
+	 * its test began. */
 	if (w->ready_us != 0 && ev->probed.ok && evidence_of_slot(w->slot, w->generation) != 0) {
 		w->slot->evidence |= EVIDENCE_ACCEPT;
 		return find_starting(w->slot);
