@@ -1,19 +1,19 @@
 /*
- * steeringset: which seats get new connections. The table follows from the states of workers and slots
- * and is settled once, at the end of a step; what follows from it is the loop's.
+ * steeringset: computes which seats get new connections, from the states of the workers and slots.
+ * That happens once, at the end of a step. The event loop then applies the table.
  *
- *   some worker is ready          the seats of the ready ones; not those that started early, only for
- *                                 what waited at their sockets (slot_on_waiting())
- *   all that serve are stalled    the busy ones with the shortest queue; all, if all are hung (R7)
- *   nobody serves                 the seats of the slots that will serve again: connections wait
- *                                 there, also while the old worker of a restart is ending; or nobody,
- *                                 when the app is stopped or keeps failing (held off)
+ *   some worker is ready        the seats of the ready workers, except those that were started
+ *                               early for their queued clients (slot_on_waiting())
+ *   all serving ones stall      the busy ones with the shortest queue; all, if all are hung (R7)
+ *   no worker is serving        the seats of the slots that will serve again, where clients wait,
+ *                               as during a restart; or none, if the app is stopped or keeps
+ *                               failing, so that clients are held off
  *
- * No client reaches a worker before it is ready. Such a worker starts on the other seat if the master can move the
- * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`. The exceptions are
- * in requirement_needs_gate().
+ * No client reaches a worker before it is ready. Such a worker starts on the other seat if the
+ * master can move the waiting clients to it later (slot_starting_seat()). Otherwise its seat is
+ * `held`. The exceptions are in requirement_needs_gate().
  *
- * A sticky app keeps its clients with their slots, whatever becomes of the workers.
+ * With `balance = sticky`, a slot keeps its clients while its worker is stalled or restarting.
  */
 #include "broodd/core/sockets/steeringset.h"
 
@@ -51,8 +51,9 @@ steer_is_sticky(const struct app *a)
 	return a->generation->plan.affinity == AFFINITY_CLIENT;
 }
 
-/* A program may finish its startup with such a request just after it has become ready. The rule does not hold
- * forever, because a server that handles one request at a time needs another worker to answer. */
+/* This lasts beyond readiness during a rollout, because a program may send itself that request just
+ * after it has become ready. It does not last forever, because a server that handles one request at
+ * a time needs another worker to answer. */
 bool
 steer_keeps_own(const struct worker *w)
 {
@@ -85,7 +86,7 @@ epollset_has_other(const struct worker *w)
 	return false;
 }
 
-/* Returns a worker that leaves later and takes connections until then, or NULL. */
+/* Returns a draining worker that is still accepting connections (LEAVE_DELAY), or NULL. */
 static const struct worker *
 find_delayed(const struct slot *s)
 {
@@ -118,7 +119,7 @@ can_queue_for_restart(const struct app *a)
 	return true;
 }
 
-/* Returns true if no worker will serve for a while. Call this if none serves now. */
+/* Returns true if no worker will serve for a while. Call this only if none is serving now. */
 static bool
 service_is_far(const struct app *a)
 {
@@ -187,7 +188,9 @@ add(struct steer_table *t, unsigned home, unsigned seat, bool held)
 	t->seats[t->len++] = (struct steer_seat){(uint16_t)home, (uint8_t)seat, held};
 }
 
-/* A draining worker never counts as stalled, so at a peak it would get every client. */
+/* Returns the slot's worker in LEAVE_DELAY if it should get new clients, or NULL. A draining worker
+ * never counts as stalled, so at a peak it would get all of them. It is therefore skipped while it
+ * has a queue, unless all other workers are hung. */
 static const struct worker *
 find_stand_in(const struct slot *s)
 {
@@ -196,8 +199,8 @@ find_stand_in(const struct slot *s)
 	return w && worker_queue_len(w) > 0 && pace_best(s->app) != PACE_HUNG ? NULL : w;
 }
 
-/* Adds the seats of workers in this state. early_too: also of workers that were started early, only for what waited at
- * their sockets. */
+/* Adds the seats of the workers in this state. Workers that were started early for their queued
+ * clients count only with early_too. */
 static void
 add_serving(struct steer_table *t, const struct app *a, enum worker_state state, bool early_too)
 {
@@ -230,7 +233,8 @@ add_shortest(struct steer_table *t, const struct app *a)
 	}
 }
 
-/* Returns true if a worker could accept from the slot's seat before it is ready. That may be a neighbor's. */
+/* Returns true if a worker could accept from the slot's seat before it is ready. That worker may
+ * belong to a neighboring slot. */
 static bool
 is_unsafe(const struct slot *s)
 {
@@ -249,8 +253,9 @@ is_unsafe(const struct slot *s)
 	return false;
 }
 
-/* Adds the seats where connections may wait: those of slots whose worker comes back. also_hopeless: those of drained
- * slots and of slots that gave up, too. If there are no others, one of these will be the first to come back. */
+/* Adds the seats of the slots that will get a worker, so that clients can wait there. With
+ * also_hopeless, it adds drained and failed slots too. If there are no others, one of those will be
+ * the first to serve again. */
 static void
 add_waiting(struct steer_table *t, const struct app *a, bool also_hopeless)
 {
@@ -309,7 +314,7 @@ publish_table(struct app *a)
 	t.cap = a->slots_len ? a->slots_len : 1;
 	t.seats = mem_calloc(t.cap, sizeof(*t.seats));
 	if (!t.seats)
-		return; /* stays stale: the next step tries again */
+		return; /* the table stays stale, so the next step tries again */
 	app_touch(a);
 	a->steer_stale = false;
 	fill(&t, a);
