@@ -11,13 +11,14 @@ struct worker;
 
 /* Call this after a change that the steering table depends on. */
 void steer_touch(struct app *a);
-/* Sends out the steering table if it has changed; called at the end of each step. */
+/* Recomputes the steering table, and sends it out if it has changed. Called at the end of each step. */
 void steer_settle(struct app *a);
-/* Rebuilds the table of a restored app for its new master, without deciding anything again. */
+/* Rebuilds a restored app's table for its new master, without changing whether clients are held off. */
 void steer_resume(struct app *a);
-/* Returns true if new connections go to that seat. After this step, they may go elsewhere. */
+/* Returns true if new connections go to that seat, according to the table from before this step. */
 bool steer_reaches(const struct app *a, unsigned slot, unsigned seat);
-/* Returns true if clients stay with their slots. Workers of an older generation may have another setting. */
+/* Returns true if each client stays with one slot (`balance = sticky`). Workers of an older
+ * generation may have another setting. */
 bool steer_is_sticky(const struct app *a);
 /* Returns true if the connections that a slot's worker makes to its own port must reach that worker. The answer
  * changes only with the state of one of the app's workers. */
