@@ -1,6 +1,6 @@
 /*
- * spawn: how a worker gets its process. A worker is idle until then. If the system has none to give, the worker
- * waits and asks again (shortage.c).
+ * spawn: asks the master to fork a worker, which is idle until then. If fork() fails for lack of
+ * resources, the worker waits and tries again (shortage.c).
  *
  * Workers that create the same UNIX socket at the same time can leave it with the wrong mode: uvicorn keeps the mode
  * of a file that it finds, even if another worker has yet to call chmod(). So if no worker serves, the first one
@@ -21,7 +21,7 @@ void spawn_begin(struct worker *w);
 void spawn_end_head_start(struct app *a);
 /* Asks the master for a process. The answer is EVENT_SPAWNED or EVENT_SPAWN_FAILED. */
 void spawn_request(struct worker *w);
-/* Asks for the process after a head start or a shortage. Frees w if the slot goes on without it. */
+/* Asks for the process after a head start or a shortage. Frees w if the slot no longer needs it. */
 void spawn_on_timer(struct worker *w);
 
 /* EVENT_SPAWNED */
