@@ -1,6 +1,6 @@
 /*
- * project: where several apps change at once, their operations become the steps of a deploy (deploy.h). The
- * master's first start is no deploy, because there is nothing to go back to.
+ * If several apps change at once, their operations become the steps of a deploy (deploy.h). The
+ * master's first start is not a deploy, because there is nothing to go back to.
  */
 #include "broodd/core/ops/project.h"
 
@@ -30,7 +30,7 @@ open_request(request_id id)
 	return r;
 }
 
-/* rc: why an operation could not be added. */
+/* Fails the request because opqueue_add() has returned the error rc. */
 static void
 fail_request(struct core *c, struct request *r, int rc)
 {
@@ -38,7 +38,7 @@ fail_request(struct core *c, struct request *r, int rc)
 	request_settle(c, r, true, rc == -EBUSY ? "too many pending operations" : "out of memory");
 }
 
-/* A deploy that lacks a step must not run. */
+/* Undoes open_request(). If a step could not be queued, this cancels the whole deploy. */
 static void
 close_request(struct core *c, struct request *r, const struct op_args *args)
 {
@@ -71,7 +71,8 @@ will_rest(const struct app *a)
 	return op || a->wanted == APP_REST;
 }
 
-/* The change of a single app needs no coordination, unless it has to be stopped or removed after a failure. */
+/* Returns true if the new configuration has to run as a deploy (deploy.h). A change to a single app
+ * usually does not, because there is nothing to coordinate. */
 static bool
 is_deploy(const struct core *c, const struct event *ev)
 {
@@ -84,10 +85,20 @@ is_deploy(const struct core *c, const struct event *ev)
 	if (changes == 1 && ev->configure.len == 1 && ev->configure.targets[0].starts) {
 		const struct app *a = core_find_app(c, ev->configure.targets[0].conf->name);
 
-		if (a ? will_rest(a) : core_serves(c))
+		/* If a stopped app fails to start, only a deploy stops it again. */
+		if (a && will_rest(a))
+			return true;
+		/* If a new app fails beside apps that are serving, only a deploy removes it again. */
+		if (!a && core_serves(c))
 			return true;
 	}
-	return c->apps && (changes > 1 || deploy_is_pending(c));
+	/* The master's first start has nothing to go back to. */
+	if (!c->apps)
+		return false;
+	if (changes > 1)
+		return true;
+	/* Deploys run one at a time, so this change waits its turn behind one that is pending. */
+	return deploy_is_pending(c);
 }
 
 static struct app *
@@ -126,7 +137,8 @@ take_standby_seats(struct app *a, const struct event *ev)
 			a->slots[i]->seat = old->slots[i]->seat ^ 1;
 }
 
-/* The launch of the target is the core's from here on. If that fails, the request fails and the launch goes back. */
+/* Queues the operation for one target, and takes over its launch. On failure, this fails the
+ * request and returns the launch with ACTION_FORGET. */
 static void
 configure_app(struct core *c, const struct event *ev, struct op_args args, struct request *r)
 {
@@ -214,26 +226,35 @@ is_changing(const struct app *a)
 {
 	const struct op *op = a->ops;
 
-	return deploy_has_step(op) || a->rollout.state != ROLLOUT_NONE ||
-	       (op && a->release.of && (op->kind == OP_RELOAD || op->kind == OP_RESTART));
+	if (deploy_has_step(op) || a->rollout.state != ROLLOUT_NONE)
+		return true;
+	/* A reload or a restart has also begun if its release command is running. */
+	if (!op || !a->release.of)
+		return false;
+	return op->kind == OP_RELOAD || op->kind == OP_RESTART;
 }
 
-/* Returns true if the app has run no other release than its own. */
+/* Returns true if the app has never run any release but its current one. */
 static bool
 is_on_first_release(const struct app *a)
 {
-	/* `served` is dropped while the app tries other addresses. */
+	/* `served` is dropped while the app tries a release with other addresses. */
 	bool has_moved = !a->served && a->wanted == APP_RUN;
 
-	return !rollback_target(a) && (!a->has_served || (a->deployed.is_first && !has_moved));
+	if (rollback_target(a))
+		return false;
+	if (!a->has_served)
+		return true;
+	return a->deployed.is_first && !has_moved;
 }
 
-/* A rollback runs no migration, so going back to its earlier settings would change nothing. */
 static bool
 has_nothing_to_undo(const struct app *a)
 {
-	return is_on_first_release(a) ||
-	       (rollback_target(a) && rollback_keeps_code(a) && app_is_migration(a));
+	if (is_on_first_release(a))
+		return true;
+	/* A rollback runs no migration, so restoring only a migration's settings changes nothing. */
+	return rollback_target(a) && rollback_keeps_code(a) && app_is_migration(a);
 }
 
 /* Returns the number of the newest change that replaced a release, or 0 if none is left to undo. */
@@ -248,8 +269,8 @@ find_last_change(const struct core *c)
 	return last < c->deploy.last_overwrite ? 0 : last;
 }
 
-/* Returns true if a rollback of that change concerns the app: it was part of the change, or runs code that the
- * change brought to another app. */
+/* Returns true if a rollback of that change includes the app. It does if the app was part of the
+ * change, or runs code that the change brought to another app. */
 static bool
 is_undone(const struct app *a, unsigned change)
 {
@@ -287,13 +308,18 @@ find_moved_app(const struct core *c)
 	return NULL;
 }
 
-/* The start of an app that is down gives way to a rollback (retry.h). */
+/* Returns true if the app has an operation that keeps the project from rolling back. */
 static bool
 is_busy(const struct app *a)
 {
 	const struct op *op = a->ops;
 
-	return op && (op->next || op->kind != OP_START || !down_is_retried(a));
+	if (!op)
+		return false;
+	if (op->next || op->kind != OP_START)
+		return true;
+	/* If the app is down, the start that retries it yields to a rollback (retry.h). */
+	return !down_is_retried(a);
 }
 
 /* Returns true, with the reason in text, if the change cannot be undone as a whole. */
@@ -304,8 +330,10 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 	const struct app *moved = find_moved_app(c);
 
 	for (const struct app *a = c->apps; a; a = a->next) {
-		if (!is_undone(a, change) ||
-		    (!is_busy(a) && (rollback_target(a) || is_on_first_release(a))))
+		if (!is_undone(a, change))
+			continue;
+		/* The app can return to its previous release, or be stopped if it never had one. */
+		if (!is_busy(a) && (rollback_target(a) || is_on_first_release(a)))
 			continue;
 		text_format(text, "cannot roll back: %s %s", a->name,
 		    is_busy(a)
@@ -332,7 +360,8 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 	return true;
 }
 
-/* A change that is in progress is rolled back in place of the last one. Returns true if there was one. */
+/* Cancels the changes that are in progress, which a rollback undoes instead of the last completed
+ * one. Returns true if there were any. */
 static bool
 take_back_changes(struct core *c, struct request *r)
 {
