@@ -1,5 +1,6 @@
 /*
- * Collects the reasons to give up on a slot, and waives the guesses among them for an app that has served.
+ * Collects the reasons to give up on a slot. For an app that has served, it waives those
+ * that are only guesses.
  */
 #include "broodd/core/slots/giveup.h"
 
@@ -26,46 +27,61 @@ is_exempt(const struct slot *s)
 	       !schedule_is_set(s->generation) && !migration_is_of(a, s->generation);
 }
 
-/* Returns true if this death alone is a reason to give up. A taken port is one only while someone is waiting
- * for the first start, and can resolve the conflict. */
+/* Returns true if this one death suggests that every later start would fail too. */
 static bool
 looks_permanent(const struct slot *s, const struct death *d)
 {
 	const struct core *c = s->app->core;
-	bool is_watched =
-	    firststart_is_awaited(c) || (!firststart_is_over(c) && c->exit_when != EXIT_WHEN_NEVER);
 
-	return d->generation == s->generation &&
-	       (d->permanent || (d->port_taken && is_watched && !s->app->ever_ready));
+	if (d->generation != s->generation)
+		return false;
+	if (d->permanent)
+		return true;
+	if (!d->port_taken || s->app->ever_ready)
+		return false;
+
+	/* A taken port counts while someone is waiting for the first start, and can
+	 * resolve the conflict. */
+	if (firststart_is_awaited(c))
+		return true;
+	/* It also counts under exit_when, so that a broken container exits promptly. */
+	return !firststart_is_over(c) && c->exit_when != EXIT_WHEN_NEVER;
 }
 
 static bool
 forbids_restart(const struct conf_app *conf, const struct death *d)
 {
-	return d->end.daemonised || !restart_is_wanted(conf, d) ||
-	       (d->end.code >= 0 && d->end.code <= 255 && conf->no_restart_codes[d->end.code]);
+	if (d->end.daemonised || !restart_is_wanted(conf, d))
+		return true;
+	return d->end.code >= 0 && d->end.code <= 255 && conf->no_restart_codes[d->end.code];
 }
 
-/* Returns true if a master with exit_when has seen enough of an app that has never been ready. All slots share
- * restart_limit then, and many slots use it up in a moment, so a database gets CORE_PATIENCE_MS to start. While
- * no other app has served, the window is ignored: the growing delays might never fit into it. */
+/* Counts a failed start of an app that has never been ready. Returns true if a master with
+ * exit_when should give up on it, so that a broken container exits promptly. For that purpose, all
+ * slots share one restart_limit. */
 static bool
 spends_shared_limit(struct app *a, const struct conf_app *conf)
 {
 	const struct core *c = a->core;
 	bool spent = !a->ever_ready && boot_budget_spend(&a->boot, conf, c->now_us);
 
-	if (c->exit_when == EXIT_WHEN_NEVER ||
-	    boot_budget_age_us(&a->boot, c->now_us) < CORE_PATIENCE_MS * UINT64_C(1000))
+	if (c->exit_when == EXIT_WHEN_NEVER)
+		return false;
+	/* Many slots use up the limit in a moment, so give a late database some time to start. */
+	if (boot_budget_age_us(&a->boot, c->now_us) < CORE_PATIENCE_MS * UINT64_C(1000))
 		return false;
 	for (const struct app *other = c->apps; other; other = other->next)
 		if (other->ever_ready)
 			return spent;
-	return spent || (!firststart_is_over(c) && conf->restart_limit > 0 &&
-	                    a->boot.len >= conf->restart_limit);
+	if (spent)
+		return true;
+	/* No app has been ready yet. Ignore the limit's window during the first start, because the
+	 * growing delays might never fit enough failures into it. */
+	return !firststart_is_over(c) && conf->restart_limit > 0 &&
+	       a->boot.len >= conf->restart_limit;
 }
 
-/* Keeps the slot trying. */
+/* Lets the slot keep retrying despite a reason to give up, and reports the outage now. */
 static void
 waive(struct slot *s, const struct death *d)
 {
@@ -96,20 +112,26 @@ is_past_limit(const struct slot *s)
 	return slot_is_waived(s) && !down_has_served(s->app);
 }
 
-/* Returns true if the app is a reason for the master to stay, apart from the slot `dying`. */
+/* Returns true if the app keeps the master from exiting, not counting the slot `dying`. */
 static bool
 keeps_master_alive(const struct app *a, const struct slot *dying)
 {
-	if (a->release.of || (a->wanted == APP_RUN && schedule_is_set(a->generation)))
+	if (a->release.of)
+		return true;
+	/* A scheduled job is waiting for its next run. */
+	if (a->wanted == APP_RUN && schedule_is_set(a->generation))
 		return true;
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
 		bool has_ended = s->state == SLOT_EXITED &&
 		                 (s->last_code != 0 || a->core->exit_when == EXIT_WHEN_ALL_EXITED);
 
-		if (s != dying && s->state != SLOT_FAILED && s->state != SLOT_RESTING &&
-		    !has_ended && !is_past_limit(s))
-			return true;
+		if (s == dying || s->state == SLOT_FAILED || s->state == SLOT_RESTING || has_ended)
+			continue;
+		/* Slots that retry only for the sake of other apps must not keep each other alive. */
+		if (is_past_limit(s))
+			continue;
+		return true;
 	}
 	return false;
 }
@@ -134,7 +156,8 @@ would_leave_app_behind(const struct slot *s)
 	return is_other_waiting && keeps_master_alive(s->app, s);
 }
 
-/* All apps give up in the same step. Otherwise one could still come up, and keep the master alive alone. */
+/* Gives up on all slots that are past their limit, in one step. Otherwise one app could still come
+ * up, and keep the master running without the others. */
 static void
 give_up_past_limit(struct core *c)
 {
@@ -175,7 +198,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 	const struct conf_app *conf = s->generation->conf;
 	struct app *a = s->app;
 	uint64_t now_us = a->core->now_us;
-	bool is_shared_spent;
+	bool is_shared_spent, is_at_limit;
 	char window[32];
 
 	if (backoff_is_over(&s->backoff, conf, now_us)) {
@@ -184,25 +207,41 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 		    conf->crash_limit, window, d->reason);
 		return true;
 	}
+	/* A scheduled job's attempts count without a time window. */
 	if (schedule_is_set(s->generation)) {
 		text_format(text, "%u attempts failed (restart_limit)" PHRASE_LAST "%s",
 		    conf->restart_limit, d->reason);
 		return conf->restart_limit > 0 && s->backoff.boot_run + 1 >= conf->restart_limit;
 	}
+	/* restart_limit counts only failed starts, and not crashes after the worker was ready. */
 	if (d->end.was_ready)
 		return false;
+
 	is_shared_spent = spends_shared_limit(a, conf);
-	if (!backoff_is_last_start(&s->backoff, conf, now_us) ||
-	    (conf->restart_limit_unset && a->ever_ready)) {
+	/* The default limit does not apply once any worker of the app has been ready. */
+	is_at_limit = backoff_is_last_start(&s->backoff, conf, now_us) &&
+	              !(conf->restart_limit_unset && a->ever_ready);
+	if (!is_at_limit) {
 		text_format(text, "%llu failed starts within %us" PHRASE_LAST "%s",
 		    (unsigned long long)s->restarts + 1,
 		    (unsigned)((now_us - a->first_us + 999999) / 1000000), d->reason);
-		return (is_shared_spent || (s->backoff.is_waived && !down_has_served(a))) &&
-		       enforce_limit(s, d);
+		/* Under exit_when, the app's slots may have used up the limit together. */
+		if (is_shared_spent)
+			return enforce_limit(s, d);
+		/* This slot has passed the limit before, and was kept only because other apps kept
+		 * the master alive. They may no longer do so. */
+		if (s->backoff.is_waived && !down_has_served(a))
+			return enforce_limit(s, d);
+		return false;
 	}
-	/* At boot, even a migration waits for its database. */
-	if (conf->restart_limit_unset &&
-	    (is_exempt(s) || (a->is_from_boot && s->generation->retries))) {
+
+	/* The default limit never ends the retries of an app that served under an earlier master. */
+	if (conf->restart_limit_unset && is_exempt(s)) {
+		waive(s, d);
+		return false;
+	}
+	/* At boot, even a migration keeps retrying, because its database may be late. */
+	if (conf->restart_limit_unset && a->is_from_boot && s->generation->retries) {
 		waive(s, d);
 		return false;
 	}
@@ -216,10 +255,12 @@ giveup_judge(struct slot *s, const struct death *d)
 {
 	const struct conf_app *conf = s->generation->conf;
 	bool is_permanent = looks_permanent(s, d);
-	/* A typed first start that asks for more workers than can ever fit (shortage.c). */
+	/* Someone has started more workers than the master has descriptors for (shortage.c). */
 	bool is_too_many = d->end.cause == CAUSE_SPAWN && !s->app->is_from_boot;
 	char text[ACTION_TEXT_MAX];
 
+	/* An app that has served is exempt from a guess, but not from a setting or a lack
+	 * of descriptors. */
 	if (is_permanent && (is_too_many || forbids_restart(conf, d) || !is_exempt(s))) {
 		give_up(s, d->reason);
 		return true;
@@ -229,6 +270,7 @@ giveup_judge(struct slot *s, const struct death *d)
 		give_up(s, text);
 		return true;
 	}
+	/* A worker that has stayed up ends the outage, so the next one is judged afresh. */
 	if (d->ready_for_us >= CORE_STEADY_MS * UINT64_C(1000))
 		s->backoff.is_waived = false;
 	if (is_permanent)
