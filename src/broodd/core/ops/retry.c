@@ -22,21 +22,26 @@ has_starting_worker(const struct app *a)
 	return false;
 }
 
-/* A process that has been asked for may be running already. */
 static bool
 is_migrating(const struct app *a)
 {
 	const struct worker *w = a->target_len > 0 ? a->slots[0]->current : NULL;
 
-	return migration_is_running(a) ||
-	       (w && w->state == WORKER_IDLE && migration_is_of(a, w->generation));
+	if (migration_is_running(a))
+		return true;
+	/* The master may have forked this worker already, although the core has not heard yet. */
+	return w && w->state == WORKER_IDLE && migration_is_of(a, w->generation);
 }
 
 void
 retry_note(struct app *a)
 {
+	if (a->retry.generation)
+		return;
 	/* A deploy may still roll back the generation that it has started. */
-	if (a->retry.generation || deploy_stage_of(a) > STAGE_WAITS || !down_is_retried(a))
+	if (deploy_stage_of(a) > STAGE_WAITS)
+		return;
+	if (!down_is_retried(a))
 		return;
 	a->retry.generation = generation_ref(a->generation);
 	a->retry.had_started = app_has_starting_slot(a);
@@ -61,18 +66,21 @@ retry_on_gave_up(const struct slot *s)
 
 /* --- after a command ------------------------------------------------------------------------ */
 
-/* Returns true if no slot is up, has had the run that it was meant to have, or will be tried again. */
+/* Returns true if the app would stay down: no slot is serving, has finished its job, or will be retried. */
 static bool
 is_abandoned(const struct app *a)
 {
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
-		bool is_stuck =
-		    s->state == SLOT_FAILED || (s->state == SLOT_RESTING && !s->drained) ||
-		    (s->state == SLOT_EXITED && !slot_is_done(s) && app_is_migration(a));
 
-		if (!is_stuck)
-			return false;
+		if (s->state == SLOT_FAILED)
+			continue;
+		if (s->state == SLOT_RESTING && !s->drained)
+			continue;
+		/* A migration that has failed is not run again by itself. */
+		if (s->state == SLOT_EXITED && !slot_is_done(s) && app_is_migration(a))
+			continue;
+		return false;
 	}
 	return true;
 }
@@ -83,17 +91,29 @@ is_rejected(const struct app *a, const struct generation *g)
 	return rollback_is_rejected(a->core, a, g->release.code);
 }
 
-/* The slots keep retrying what a start or a restart has given them, such as a new password. Exceptions are a
- * migration, which gets one attempt, code that has been turned down, and an app that nobody named. */
+/* A command has failed during an outage. Returns true if the app must return to the generation that
+ * it was retrying before. Usually it does not, so that the retries use what the command brought,
+ * such as a new password. */
 static bool
 must_go_back(const struct app *a, const struct op *op)
 {
-	if (a->generation == a->retry.generation || app_count_ready(a) + app_count_done(a) > 0)
+	if (a->generation == a->retry.generation)
 		return false;
+	/* The command has brought up at least one slot. */
+	if (app_count_ready(a) + app_count_done(a) > 0)
+		return false;
+	/* A command gives a migration only one attempt, so go back once that is over. */
 	if (app_is_migration(a))
 		return !has_starting_worker(a);
-	return op->failure[0] != '\0' && (op->is_retry || is_rejected(a, a->generation)) &&
-	       !is_rejected(a, a->retry.generation);
+	if (op->failure[0] == '\0')
+		return false;
+
+	/* Two cases go back. An app that the command did not name must not keep edits that nobody
+	 * applied to it. And the retries must not continue with rejected code. */
+	if (!op->is_retry && !is_rejected(a, a->generation))
+		return false;
+	/* Nothing automatic starts rejected code, so the earlier code must not be rejected too. */
+	return !is_rejected(a, a->retry.generation);
 }
 
 void
@@ -101,7 +121,8 @@ retry_on_end(struct app *a, const struct op *op, bool failed)
 {
 	if (!a->retry.generation || a->core->shutdown != SHUTDOWN_NONE)
 		return;
-	/* Without a rollout, a rollback takes effect even if its workers fail. */
+	/* A rollback that needed no rollout takes effect even if its workers fail. The retries then
+	 * continue with the release that it restored. */
 	if (op->step.undoes)
 		rollback_settle(a);
 	if (op->step.undoes && op->target == a->served && op->target == a->generation)
@@ -121,7 +142,7 @@ retry_resume(struct app *a)
 	bool starts = a->retry.generation && a->wanted == APP_REST && c->shutdown == SHUTDOWN_NONE;
 
 	if (starts && opqueue_add(a, OP_START, &(struct op_args){.slot = -1}, NULL) != 0) {
-		/* Out of memory: the timer brings the app back here. */
+		/* Out of memory. This timer wakes the app for another try. */
 		timer_arm(&c->timers, &a->release.timer, c->now_us + CORE_SPAWN_RETRY_MS * 1000);
 		return false;
 	}
@@ -140,7 +161,8 @@ makes_attempt(const struct op *op)
 	       op->kind == OP_ROLLBACK;
 }
 
-/* Tools repeat `start` and `apply`, so those must not cancel a rollback, or keep interrupting a slow start. */
+/* Returns true for `start` and `apply`. Tools repeat those, so they must not cancel a rollback, or
+ * keep interrupting a slow start. */
 static bool
 is_routine(const struct op *op)
 {
@@ -150,13 +172,15 @@ is_routine(const struct op *op)
 	return !op->target || op->target->intent == INTENT_START;
 }
 
+/* Returns true if op is such a command, and brings the release that is already being tried. */
 static bool
 is_repetition(const struct app *a, const struct op *op)
 {
 	const struct generation *tried = a->rollout.to ? a->rollout.to : a->generation;
 
-	return is_routine(op) &&
-	       (!op->target || op->target->release.number == tried->release.number);
+	if (!is_routine(op))
+		return false;
+	return !op->target || op->target->release.number == tried->release.number;
 }
 
 static bool
@@ -166,15 +190,19 @@ joins_attempt(const struct app *a, const struct op *op)
 	       is_repetition(a, op) && has_starting_worker(a);
 }
 
-/* A new generation would repeat a release command that has succeeded. */
 bool
 retry_keeps_generation(const struct app *a, const struct op *op)
 {
-	return joins_attempt(a, op) || (a->retry.generation && op->is_retry &&
-	                                   a->generation->released && is_repetition(a, op));
+	if (joins_attempt(a, op))
+		return true;
+	if (!a->retry.generation || !op->is_retry)
+		return false;
+	/* A new generation would repeat a release command that has already succeeded. */
+	return a->generation->released && is_repetition(a, op);
 }
 
-/* Until something has failed, a boot is no outage, so a restart stops a migration as at any other time. */
+/* A boot in which nothing has failed yet is not an outage. A restart then interrupts a migration,
+ * as it does at any other time. */
 static bool
 interrupts_migration(const struct app *a, const struct op *op)
 {
@@ -204,17 +232,22 @@ retry_awaits_migration(const struct app *a, const struct op *op)
 	       !joins_attempt(a, op) && !interrupts_migration(a, op);
 }
 
-/* A command for one app must not fail a deploy: the other apps would go back, and this one would not. */
+/* Returns true if the queued command op may fail `head`, whose workers are still starting. */
 static bool
 may_supersede(const struct op *op, const struct op *head)
 {
+	/* A repeated `start` or `apply` must not cancel a rollback. */
 	if (head->step.undoes)
 		return !is_routine(op);
+	/* Another deploy or a rollback may supersede anything else. */
 	if (op->step.stage != STAGE_NONE || op->step.starts || op->kind == OP_ROLLBACK)
 		return true;
-	/* The deploy of a single app has no stage. It yields to all but a restart or a reload of that app. */
-	return head->step.stage == STAGE_NONE &&
-	       !(head->step.starts && op->target && op->target->intent == INTENT_DEPLOY);
+	/* A command for one app must not fail a deploy. The other apps would go back and this one
+	 * would not, which would leave them on different releases. */
+	if (head->step.stage != STAGE_NONE)
+		return false;
+	/* The deploy of a single app has no stage. It yields to all but a restart or a reload. */
+	return !(head->step.starts && op->target && op->target->intent == INTENT_DEPLOY);
 }
 
 const struct op *
@@ -245,9 +278,13 @@ retry_gives_way(const struct app *a)
 bool
 retry_is_imminent(const struct app *a)
 {
-	for (const struct op *op = a->ops; op && a->retry.generation; op = op->next)
-		if (makes_attempt(op) && !op_is_running(op) &&
-		    (op != a->ops || !timer_is_armed(&a->release.timer)))
-			return true;
+	for (const struct op *op = a->ops; op && a->retry.generation; op = op->next) {
+		if (!makes_attempt(op) || op_is_running(op))
+			continue;
+		/* The head has made its attempt if its release command is waiting for a retry. */
+		if (op == a->ops && timer_is_armed(&a->release.timer))
+			continue;
+		return true;
+	}
 	return false;
 }
