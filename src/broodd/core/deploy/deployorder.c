@@ -1,6 +1,7 @@
 /*
- * deployorder: `after` always decides. An app that an early step depends on becomes early too, so the
- * phases of a deploy never contradict it. All steps come from one configuration, which has no cycles.
+ * deployorder: assigns each step of a deploy to a phase (deploy.h). `after` takes precedence over
+ * the phases: if an early step depends on an app, that app becomes early too. All steps come from
+ * one configuration, which has no cycles.
  */
 #include "broodd/core/deploy/deployorder.h"
 
@@ -10,7 +11,8 @@
 #include "broodd/core/ops/operation.h"
 #include "broodd/core/ops/order.h"
 
-/* A start gives its target to the app before it begins. */
+/* Returns the generation that the step brings. A start has no target once it has given that to the
+ * app, which it does before it begins. */
 static const struct generation *
 target_of(const struct app *a)
 {
@@ -39,33 +41,62 @@ starts_workers(const struct app *a)
 {
 	const struct op *op = a->ops;
 
-	return op->kind == OP_START || op->kind == OP_RESTART ||
-	       (op->kind == OP_RELOAD && app_is_meant_to_run(a) && !op->step.skips);
+	if (op->kind == OP_START || op->kind == OP_RESTART)
+		return true;
+	/* A reload starts no worker in a stopped app, or for a job that a rollback skips. */
+	return op->kind == OP_RELOAD && app_is_meant_to_run(a) && !op->step.skips;
 }
 
-/* A program with `restart = never` may be meant to run forever. So a deploy waits for its end only if it
- * ended the last time, or if it is a migration. */
+/* Returns true if the deploy waits for the app's workers to exit. */
 static bool
 must_end(const struct app *a, const struct generation *g)
 {
-	return (g->conf->restart != RESTART_ALWAYS && app_has_ended(a)) || migration_is_of(a, g);
+	/* Even with `restart = never`, a program may be meant to run forever. So wait only for one
+	 * that finished the last time, or for a migration. */
+	if (g->conf->restart != RESTART_ALWAYS && app_has_ended(a))
+		return true;
+	return migration_is_of(a, g);
 }
 
+/* Returns true if a rollback restores the job's release without running the job, which
+ * would undo nothing. */
+static bool
+skips_run(const struct app *a)
+{
+	if (!a->ops->step.undoes || a->ops->kind != OP_RELOAD)
+		return false;
+	/* The job must have finished, or be a migration that keeps failing. */
+	if (!app_has_ended(a) && !(a->retry.generation && app_is_migration(a)))
+		return false;
+	/* The release that comes back is meant to keep running. */
+	if (target_of(a)->conf->restart == RESTART_ALWAYS)
+		return false;
+	return !schedule_is_set(a->generation) && !schedule_is_set(target_of(a));
+}
+
+/* Returns the phase in which the app's step runs, before `after` is taken into account. */
 static enum deploy_role
 own_role(const struct app *a)
 {
 	const struct generation *g = target_of(a);
 	bool serves = app_count_ready(a) > 0;
 
+	/* An app that starts no worker now gets its new release only when the deploy commits. */
 	if (!starts_workers(a) || schedule_is_set(g))
 		return ROLE_DEFERRED;
+	/* Jobs and services go before the other apps, except in a rollback. */
 	if (!a->ops->step.undoes) {
-		if (app_is_job(a, g) &&
-		    (must_end(a, g) || (g->conf->restart == RESTART_NEVER && !serves)))
+		/* A migration must succeed before any new code starts. */
+		if (app_is_job(a, g) && must_end(a, g))
+			return ROLE_JOB;
+		/* A one-off job starts in the same phase, unless its last worker is still running. */
+		if (app_is_job(a, g) && g->conf->restart == RESTART_NEVER && !serves)
 			return ROLE_JOB;
 		if (g->conf->is_service)
 			return ROLE_SERVICE;
 	}
+	/* If the old workers have to stop first, the release cannot be tried beside them. So that
+	 * app is replaced last, when the others have proved themselves. */
 	return serves && appkind_needs_vacancy(a, g) ? ROLE_LAST : ROLE_APP;
 }
 
@@ -76,13 +107,15 @@ promote_dependencies(const struct app *a)
 	enum deploy_role role = a->ops->step.role;
 	bool any = false;
 
+	/* Whatever a migration depends on has to be up before it, like a database. */
 	if (role == ROLE_JOB || step_needs_release(a))
 		role = ROLE_SERVICE;
 	FOREACH_PLANNED (a->core, first) {
 		enum deploy_role *other = &first->ops->step.role;
 
-		if ((*other == ROLE_APP || *other == ROLE_LAST) && *other > role &&
-		    follows(a, first)) {
+		if (*other != ROLE_APP && *other != ROLE_LAST)
+			continue;
+		if (*other > role && follows(a, first)) {
 			*other = role;
 			any = true;
 		}
@@ -98,10 +131,7 @@ step_assign_roles(struct core *c)
 	FOREACH_PLANNED (c, a) {
 		struct deploy_step *step = &a->ops->step;
 
-		step->skips = step->undoes && a->ops->kind == OP_RELOAD &&
-		              (app_has_ended(a) || (a->retry.generation && app_is_migration(a))) &&
-		              target_of(a)->conf->restart != RESTART_ALWAYS &&
-		              !schedule_is_set(a->generation) && !schedule_is_set(target_of(a));
+		step->skips = skips_run(a);
 		step->role = own_role(a);
 		step->must_end = step->role == ROLE_JOB && must_end(a, target_of(a));
 	}
