@@ -1,18 +1,18 @@
 /*
- * recycle: replaces workers that have passed a limit of their app: max_lifetime, max_requests or
- * max_memory. The worker goes on serving until its slot has a turn and its successor is ready, as in a
- * reload. One slot of an app has a turn at a time, and keeps it until its new worker serves or the slot
- * has come to rest.
+ * recycle: replaces workers that have exceeded max_lifetime, max_requests or max_memory. As in a
+ * reload, the worker keeps serving until its replacement is ready. An app recycles one slot at a
+ * time. That slot keeps its turn until its new worker serves, or until it stops trying.
  *
- * Each worker gets limits that are up to a tenth lower than the configured ones, since workers that
- * started together would all pass them together. Memory is measured by the master, which the core
- * asks every CORE_MEASURE_MS while a worker has a limit of memory. A worker that is near max_memory and
- * would pass it before the next measurement is replaced now, so that it never gets there. One beyond
- * max_memory_hard is killed at once.
+ * Each worker's max_lifetime and max_requests are lowered by up to a tenth at random. Otherwise,
+ * workers that started together would all reach them together.
  *
- * Workers whose intercepted calls fail because the keeper has died are replaced in the same way.
+ * While any worker has a memory limit, the core has the master measure memory every
+ * CORE_MEASURE_MS. A worker that is near max_memory, and would exceed it before the next
+ * measurement, is replaced now. A worker above max_memory_hard is killed at once.
  *
- * With `restart = never` a worker has no successor, so only max_memory_hard applies.
+ * If the keeper dies, the workers' intercepted calls fail, so those workers are recycled too.
+ *
+ * With `restart = never`, a worker gets no replacement, so only max_memory_hard applies.
  */
 #include "broodd/core/life/recycle.h"
 
@@ -30,27 +30,28 @@
 static bool
 is_measured(const struct conf_app *conf)
 {
-	return conf->max_memory_hard > 0 ||
-	       (conf->max_memory > 0 && conf->restart != RESTART_NEVER);
+	if (conf->max_memory_hard > 0)
+		return true;
+	return conf->max_memory > 0 && conf->restart != RESTART_NEVER;
 }
 
-/* limit less up to a tenth of it. */
+/* Returns the limit, lowered by up to a tenth. */
 static uint64_t
 with_jitter(struct core *c, uint64_t limit)
 {
 	return limit - limit * (core_random(c) % 1024) / 10240;
 }
 
-/* Arms the timer for the end of max_lifetime, and before that for a look at whether the program counts
- * its requests. */
+/* Arms the timer for the end of max_lifetime. With max_requests, it may fire once before that, to
+ * check that the program reports its request count. */
 static void
 arm_life(struct worker *w)
 {
 	struct core *c = w->app->core;
 	uint64_t count_us = w->ready_us + CORE_COUNT_MS * 1000ull, due_us = w->serving.expires_us;
+	bool awaits_count = w->serving.max_requests > 0 && c->now_us < count_us;
 
-	if (w->serving.max_requests > 0 && c->now_us < count_us &&
-	    (due_us == 0 || count_us < due_us))
+	if (awaits_count && (due_us == 0 || count_us < due_us))
 		due_us = count_us;
 	if (due_us != 0)
 		timer_arm(&c->timers, &w->life, due_us);
@@ -67,7 +68,7 @@ recycle_begin(struct worker *w)
 
 	if (is_measured(conf))
 		timer_arm(&c->timers, &c->measure, c->now_us + CORE_FIRST_MEASURE_MS * 1000ull);
-	/* A worker that was taken over from another core has its limits already. */
+	/* A worker that was restored from a snapshot already has its limits. */
 	if (is_replaced && conf->max_lifetime_ms > 0 && w->serving.expires_us == 0)
 		w->serving.expires_us = c->now_us + with_jitter(c, conf->max_lifetime_ms * 1000);
 	if (is_replaced && conf->max_requests > 0 && w->serving.max_requests == 0)
@@ -85,28 +86,30 @@ recycle_end(struct worker *w)
 
 /* --- passing a limit ----------------------------------------------------------------------- */
 
-/* text says what the worker has come to, and which limit that is. */
+/* Marks the worker for replacement. `text` names the limit, and the value that the worker reached. */
 static void
 pass(struct worker *w, enum limit limit, const char *text)
 {
 	w->serving.exceeded = limit;
 	w->app->recycles = true;
 	timer_drop(&w->app->core->timers, &w->life);
-	/* For switch_over() and the obituary; another cause may come first and take its place. */
+	/* switch_over() and the exit record quote this, unless another cause replaces the worker first. */
 	if (w->replace_cause == CAUSE_NONE)
 		text_set(w->replace_reason, text);
 	note_worker(w, NOTE_LIMIT_PASSED, false, "%s; replacing it", text);
 }
 
-/* A job that is meant to finish is left alone, because it may never call bind(). */
 bool
 recycle_is_cut_off(const struct worker *w)
 {
 	const struct generation *g = w->generation;
-	bool finishes = g->conf->restart == RESTART_NEVER || g->conf->schedule.text ||
-	                (g->conf->restart != RESTART_ALWAYS && app_is_job(w->app, g));
 
-	return w->lost_keeper && !finishes;
+	if (!w->lost_keeper)
+		return false;
+	/* A job that is meant to finish is left alone, because it may never call bind(). */
+	if (g->conf->restart == RESTART_NEVER || g->conf->schedule.text)
+		return false;
+	return g->conf->restart == RESTART_ALWAYS || !app_is_job(w->app, g);
 }
 
 static void
@@ -169,7 +172,7 @@ recycle_on_requests(struct worker *w, uint64_t n)
 
 /* --- memory -------------------------------------------------------------------------------- */
 
-/* In whole megabytes: "612M". */
+/* Writes the usage in whole megabytes, such as "612M", and the limit. */
 static void
 describe_memory(uint64_t bytes, const char *key, uint64_t limit, char text[ACTION_TEXT_MAX])
 {
@@ -196,14 +199,21 @@ look_at_memory(struct worker *w, const struct memory_sample *m)
 		note_worker(w, NOTE_LIMIT_PASSED, true, "%s: killed", text);
 		w->overran = w->at_memory_limit = true;
 		worker_abort(w, CAUSE_LIMIT, text, false);
-	} else if (conf->max_memory > 0 && conf->restart != RESTART_NEVER &&
-	           w->serving.exceeded == LIMIT_NONE &&
-	           (m->bytes > conf->max_memory || passes_soon(m, conf->max_memory))) {
-		describe_memory(m->bytes, "max_memory", conf->max_memory, text);
-		w->at_memory_limit = true;
-		if (!proof_refute(w, text))
-			pass(w, LIMIT_MEMORY, text);
+		return;
 	}
+	/* max_memory replaces a worker, which `restart = never` rules out. */
+	if (conf->max_memory == 0 || conf->restart == RESTART_NEVER)
+		return;
+	if (w->serving.exceeded != LIMIT_NONE)
+		return;
+	if (m->bytes <= conf->max_memory && !passes_soon(m, conf->max_memory))
+		return;
+
+	describe_memory(m->bytes, "max_memory", conf->max_memory, text);
+	w->at_memory_limit = true;
+	/* If the worker's release is still on trial, this fails the rollout instead. */
+	if (!proof_refute(w, text))
+		pass(w, LIMIT_MEMORY, text);
 }
 
 void
@@ -232,19 +242,23 @@ recycle_on_measure_due(struct core *c)
 
 /* --- taking turns -------------------------------------------------------------------------- */
 
-/* Returns true while the slot has its turn. A worker whose successor failed keeps the turn until the
- * next try, because the successors of others would fail, too. */
+/* Returns true while the slot is being recycled, so that the others have to wait. */
 static bool
 has_turn(const struct slot *s)
 {
+	/* A slot that is retried forever must not keep the others from their turns. */
 	if (slot_is_waived(s))
 		return false;
-	return s->recycled && (s->next || s->state == SLOT_STARTING || s->state == SLOT_BACKOFF ||
-	                          (s->current && s->current->replace_cause == CAUSE_LIMIT));
+	if (!s->recycled)
+		return false;
+	if (s->next || s->state == SLOT_STARTING || s->state == SLOT_BACKOFF)
+		return true;
+	/* If its replacement has failed, the slot keeps its turn until the next try, because the
+	 * other slots' replacements would fail too. */
+	return s->current && s->current->replace_cause == CAUSE_LIMIT;
 }
 
-/* Returns true if another slot is about to serve. A slot that has given up or ended does not count, and neither
- * does one whose failure looks permanent, since it may never come back. */
+/* Returns true if another slot of the app has no ready worker, but is expected to get one. */
 static bool
 other_comes_up(const struct slot *s)
 {
@@ -253,26 +267,38 @@ other_comes_up(const struct slot *s)
 	for (unsigned i = 0; i < a->target_len; i++) {
 		enum slot_state state = a->slots[i]->state;
 
-		if (a->slots[i] != s && slot_is_wanted(a->slots[i]) && state != SLOT_SERVING &&
-		    state != SLOT_FAILED && state != SLOT_EXITED && !slot_is_waived(a->slots[i]))
-			return true;
+		if (a->slots[i] == s || !slot_is_wanted(a->slots[i]) || state == SLOT_SERVING)
+			continue;
+		/* A slot that has given up, has ended or is retried forever may never come back. */
+		if (state == SLOT_FAILED || state == SLOT_EXITED || slot_is_waived(a->slots[i]))
+			continue;
+		return true;
 	}
 	return false;
 }
 
-/* A program that must end before its successor starts leaves a gap, and there is only one at a time. */
+/* Returns true if the slot's worker has exceeded a limit, and its replacement can begin now. */
 static bool
 may_be_recycled(const struct slot *s)
 {
 	const struct worker *w = s->current;
 
-	return s->state == SLOT_SERVING && w && !s->next && w->serving.exceeded != LIMIT_NONE &&
-	       w->replace_cause == CAUSE_NONE &&
-	       (!appkind_needs_vacancy(s->app, s->generation) || !other_comes_up(s));
+	if (s->state != SLOT_SERVING || !w)
+		return false;
+	/* The worker is already being replaced, for this or another reason. */
+	if (s->next || w->replace_cause != CAUSE_NONE)
+		return false;
+	if (w->serving.exceeded == LIMIT_NONE)
+		return false;
+	if (!appkind_needs_vacancy(s->app, s->generation))
+		return true;
+	/* This program has to exit before its replacement starts, so the slot is out of service for
+	 * a while. Allow that in only one slot at a time. */
+	return !other_comes_up(s);
 }
 
-/* If max_memory is less than the program needs, each new worker outgrows it at once. Replacing it gains nothing
- * then, so the delays grow. */
+/* Returns how long to wait before the replacement starts. If max_memory is less than the program
+ * needs, each new worker exceeds it at once. Replacing it gains nothing then, so the delay grows. */
 static uint64_t
 replacement_delay_us(struct worker *w)
 {
@@ -280,7 +306,7 @@ replacement_delay_us(struct worker *w)
 	char delay[32];
 
 	if (w->serving.exceeded == LIMIT_KEEPER && ready_us < CORE_SPAWN_RETRY_MS * 1000ull)
-		return CORE_SPAWN_RETRY_MS * 1000ull; /* in case every keeper dies at once */
+		return CORE_SPAWN_RETRY_MS * 1000ull; /* in case each new keeper dies too */
 	if (w->serving.exceeded != LIMIT_MEMORY)
 		return 0;
 	delay_us = backoff_after_memory(&w->slot->backoff, w->generation->conf, ready_us);
