@@ -13,8 +13,8 @@
  * request: it can drain alone, and its replacement can use the same socket.
  *
  * A test connection proves that a starting worker is ready only if no other worker can accept it.
- * Otherwise the worker is `covered`. If nothing else can show that it is ready, it is assumed to be
- * after twice the boot time of the slowest tested worker.
+ * Otherwise the worker is `covered`. If nothing else shows that a covered worker is ready, brood
+ * assumes so after twice the startup time of the slowest worker that it could test.
  */
 #include "broodd/core/sockets/pair.h"
 
@@ -51,8 +51,9 @@ closes_servers(const struct worker *w)
 static bool
 stays(const struct worker *w)
 {
-	return w->cause == CAUSE_NONE ||
-	       (w->step == LEAVE_DELAY && w->drain.delay != DELAY_FOR_PEERS);
+	if (w->cause == CAUSE_NONE)
+		return true;
+	return w->step == LEAVE_DELAY && w->drain.delay != DELAY_FOR_PEERS;
 }
 
 /* Counts the workers other than w that stay on a socket. With `any`, also counts draining workers that
@@ -138,9 +139,10 @@ worker_has_company(const struct worker *w)
 	for (unsigned i = worker_home(w); i < app_pair_end(a, worker_home(w)); i++) {
 		const struct slot *s = a->slots[i];
 
-		if ((s->current != w && has_socket(s->current, worker_home(w), w->seat) &&
-		        s->current->pid) ||
-		    (s->next != w && has_socket(s->next, worker_home(w), w->seat) && s->next->pid))
+		if (s->current != w && has_socket(s->current, worker_home(w), w->seat) &&
+		    s->current->pid)
+			return true;
+		if (s->next != w && has_socket(s->next, worker_home(w), w->seat) && s->next->pid)
 			return true;
 		for (const struct worker *x = s->leaving; x; x = x->next_leaving)
 			if (x != w && has_socket(x, worker_home(w), w->seat) && x->pid)
@@ -169,12 +171,21 @@ may_join(const struct slot *s, const struct generation *g, const struct worker *
 	const struct app *a = s->app;
 	unsigned users;
 
-	if (!w || w->generation != g || worker_home(w) > s->index ||
-	    s->index - worker_home(w) >= PAIR_REACH ||
-	    (old && has_socket(old, worker_home(w), w->seat) && !closes_servers(old)))
+	if (!w || w->generation != g)
 		return false;
+	/* A socket's users are searched for only in the PAIR_REACH slots that begin at its home. */
+	if (worker_home(w) > s->index || s->index - worker_home(w) >= PAIR_REACH)
+		return false;
+	/* A replacement can use the old worker's socket only if that worker stops accepting on
+	 * request. Any other would keep getting clients until its stop signal. */
+	if (old && has_socket(old, worker_home(w), w->seat) && !closes_servers(old))
+		return false;
+
 	users = count_users(a, worker_home(w), w->seat, NULL, false);
-	return users < USERS_MAX && users == count_users(a, worker_home(w), w->seat, NULL, true);
+	if (users >= USERS_MAX)
+		return false;
+	/* The users of a socket drain together, so do not join one that a draining worker reads. */
+	return users == count_users(a, worker_home(w), w->seat, NULL, true);
 }
 
 /* Returns 0 if the socket is unused, 1 if all its users are draining, and 2 otherwise. */
@@ -242,7 +253,6 @@ pair_part(struct worker *w)
 
 /* --- starting ------------------------------------------------------------------------------- */
 
-/* Returns true if another worker could accept w's test connection, now or soon. */
 bool
 pair_covers(const struct worker *w)
 {
@@ -256,9 +266,12 @@ pair_covers(const struct worker *w)
 		for (unsigned k = 0; k < 2; k++) {
 			const struct worker *x = others[k];
 
-			if (x != w && has_socket(x, worker_home(w), w->seat) &&
-			    (worker_serves(x) ||
-			        (x->state == WORKER_STARTING && !x->startup.covered)))
+			if (x == w || !has_socket(x, worker_home(w), w->seat))
+				continue;
+			if (worker_serves(x))
+				return true;
+			/* Of the workers that start together on a socket, the first gets the test. */
+			if (x->state == WORKER_STARTING && !x->startup.covered)
 				return true;
 		}
 	}
@@ -297,8 +310,8 @@ pair_is_served(const struct worker *w)
 	return x && x != w && worker_serves(x);
 }
 
-/* Moves up a covered worker's timer once a neighbor is serving on its socket. If the worker is no
- * longer covered, tests it instead. */
+/* Once a neighbor serves on a covered worker's socket, brings that worker's deadline forward to the
+ * time at which it is assumed to be ready. If the worker is no longer covered, tests it instead. */
 static void
 advance_start(struct worker *w)
 {
