@@ -68,7 +68,7 @@ struct slot {
 	/* What its workers have shown, and their lineage (evidence.h). */
 	unsigned evidence, lineage;
 	struct addresses at; /* addresses where its next worker has to listen */
-	/* Of the worker that listened there; generation 0 = `at` is not required. */
+	/* The worker that listened there. With generation 0, `at` is not required. */
 	unsigned at_generation, at_number;
 	bool had_port; /* a sample has shown one of its workers listening (ownport.h) */
 	unsigned queued[2]; /* consecutive samples in which that seat's queue was not empty */
