@@ -221,7 +221,7 @@ traffic() {
 	echo 200 > "$T/status"
 	kill -KILL "$(ctl pid)"
 	traffic
-	retry_until 30 logged 'rose from 0.0% \(0 of [0-9]+\) to 100.0% .*previous version'
+	retry_until 30 logged 'rose from 0.0% to 100.0% \(0 of .*previous version'
 	ctl shutdown
 	wait_master
 }
