@@ -150,6 +150,28 @@ START_TEST(a_retransmission_does_not_restart_the_wait)
 }
 END_TEST
 
+/* A client's first writes may be a greeting that the server has yet to answer. */
+START_TEST(a_log_collector_owes_no_answer)
+{
+	int listener, client, server;
+	uint16_t port = open_listener("127.0.0.1", &listener);
+	char byte;
+
+	client = connect_to(NULL, "127.0.0.1", port);
+	server = accept_one(listener);
+	for (int writes = 1; writes <= 10; writes++) {
+		ck_assert_int_eq(write(client, "\n", 1), 1);
+		/* This blocks, so each write is a segment of its own. */
+		ck_assert_int_eq(read(server, &byte, 1), 1);
+		if (writes == 1)
+			ck_assert(find_client(port).awaits_answer);
+	}
+	ck_assert(find_client(port).has_sent);
+	ck_assert(!find_client(port).awaits_answer);
+	close_fds((int[]){client, server, listener}, 3);
+}
+END_TEST
+
 START_TEST(only_tcp_has_a_port_address)
 {
 	struct port_address at;
@@ -168,6 +190,7 @@ main(void)
 
 	tcase_add_loop_test(t, connections_are_listed_and_counted_by_address, 0, 3);
 	tcase_add_test(t, a_retransmission_does_not_restart_the_wait);
+	tcase_add_test(t, a_log_collector_owes_no_answer);
 	tcase_add_test(t, only_tcp_has_a_port_address);
 	return support_main("portstats", t);
 }
