@@ -120,6 +120,27 @@ END
 	run -1 grep -r "$MARK" "$T/seen" "$LOG"
 }
 
+@test "brood probe shows the token in a check's URL only to an admin" {
+	need_root
+	need setpriv
+	open_to_all
+	export TOKEN=$MARK-token
+	write_conf << END
+control_group = 65533
+[app:web]
+command = brood-hello
+listen = 127.0.0.1:$PORT
+workers = 1
+probe = http:/?token=\${TOKEN}
+END
+	start_master
+	run -0 member probe web.0 --json
+	[[ $output == *'token=${TOKEN}'* && $output != *"$MARK"* ]]
+	run -0 ctl probe web.0 --json
+	[[ $output == *"token=$TOKEN"* ]]
+	stop_master
+}
+
 # page_shows APP FILTER: saves all that both pages serve, and succeeds if both match jq's FILTER for that app.
 page_shows() {
 	local page

@@ -127,7 +127,8 @@ void clients_flush(struct control *ctl);
 
 /* request.c */
 void request_handle(struct client *c, const json_t *request);
-/* Takes over result, and hides secrets in it as the client's role demands. id NULL: sends nothing. */
+/* Takes over result, and hides secrets in it as the client's role demands. id NULL: sends nothing.
+ * Every result leaves through this function. */
 void request_answer(struct client *c, const json_t *id, json_t *result);
 /* These functions send an event, or a line of a step, to the requests of c that wait for an operation on its app. */
 void request_progress(struct client *c, const struct journal_event *e);

@@ -444,7 +444,7 @@ answer_upgrade(struct client *c, const json_t *ids, uint64_t first_event)
 	{
 		journal_walk_events(c->control->loop->journal, first_event, send_progress,
 		    &(struct upgrade_request){.client = c, .id = id});
-		rpc_add_result(&c->out, id, json_pack("{s:s}", "message", str_text(&text)));
+		request_answer(c, id, json_pack("{s:s}", "message", str_text(&text)));
 	}
 	str_free(&text);
 }

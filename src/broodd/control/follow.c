@@ -338,10 +338,9 @@ follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	history_collect(&h, l, plan->app, plan->slot, n);
 	sent = history_write(&h, n, CLIENT_FOLLOW_BYTES, plan->color, &c->out);
 	mem_free(h.lines);
-	if (id)
-		rpc_add_result(&c->out, id,
-		    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
-		        files_to_json(c, plan->app, false)));
+	request_answer(c, id,
+	    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
+	        files_to_json(c, plan->app, false)));
 	if (!plan->follow)
 		return;
 	follow_start(&c->logs, plan);
@@ -359,8 +358,7 @@ follow_flush(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		if (ring && (plan->app[0] == '\0' || strcmp(plan->app, a->name) == 0))
 			line_ring_clear(ring);
 	}
-	if (id)
-		rpc_add_result(&c->out, id, json_pack("{s:o}", "files", files_to_json(c, "", true)));
+	request_answer(c, id, json_pack("{s:o}", "files", files_to_json(c, "", true)));
 }
 
 /* Finds the last n events that match the filter of a client. */
@@ -411,10 +409,9 @@ follow_events(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	journal_walk_events(journal, 0, event_count, &w);
 	w.skip = w.count > plan->lines ? w.count - plan->lines : 0;
 	journal_walk_events(journal, 0, event_send, &w);
-	if (id)
-		rpc_add_result(&c->out, id,
-		    json_pack("{s:I, s:o*}", "lines", (json_int_t)w.sent, "oldest",
-		        w.oldest_ms != 0 ? json_wall_time(w.oldest_ms) : NULL));
+	request_answer(c, id,
+	    json_pack("{s:I, s:o*}", "lines", (json_int_t)w.sent, "oldest",
+	        w.oldest_ms != 0 ? json_wall_time(w.oldest_ms) : NULL));
 	if (plan->follow)
 		follow_start(&c->events, plan);
 }
