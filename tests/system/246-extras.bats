@@ -95,12 +95,15 @@ has_filter() {
 }
 
 @test "nodeOptions in a --config-file apply, and Node.js still gets the preload script" {
-	echo '{"nodeOptions": {"title": "configured"}}' > node.config.json
-	sed -i 's/{execArgv}/{process.title}/' app.js
+	local limit='require("http").maxHeaderSize'
+
+	echo '{"nodeOptions": {"max-http-header-size": 12345}}' > node.config.json
+	sed -i "s/{execArgv}/{$limit}/" app.js
 	# Node.js 20 has no such option, but passes it on after the script.
 	start_web -- node app.js --experimental-default-config-file
-	[ "$(ask)" = "undefined $(node -p process.title -- --experimental-default-config-file)" ]
+	[ "$(ask)" = "undefined $(node -p "'' + $limit" -- --experimental-default-config-file)" ]
 	added_is '' node-preload.cjs
+	grep -qa node-preload.cjs "/proc/$(slot_pid 0)/cmdline"
 }
 
 @test "a script that gives NODE_OPTIONS a default keeps it" {
