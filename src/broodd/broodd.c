@@ -59,6 +59,7 @@
 #include "broodd/httpd.h"
 #include "broodd/launch/context.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/logorigin.h"
 #include "broodd/loop/loop.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/master.h"
@@ -396,8 +397,10 @@ print_errors(const struct conf_errors *errs, const char *prefix)
 
 /* The world behind the configuration: users, programs, directories. All errors are listed. */
 static int
-check_apps(const struct conf *conf)
+check_apps(const struct conf *conf, const char *directory)
 {
+	struct log_origin origin;
+	char full[LOGPATH_MAX];
 	int code = EXIT_DONE;
 	struct err log = {0}, http = {0};
 
@@ -405,8 +408,10 @@ check_apps(const struct conf *conf)
 		fprintf(stderr, "%s: %s\n", conf->path, http.text);
 		code = EXIT_CONFIG;
 	}
+	log_origin_init(&origin, directory, NULL, conf_master_log_user(conf));
 	if (conf->master.log == LOG_TO_FILE &&
-	    logwriter_test(conf->master.log_path, conf_master_log_user(conf), &log) < 0) {
+	    logwriter_test(logpath_locate(&origin, conf->master.log_path, full), origin.rule.user,
+	        &log) < 0) {
 		fprintf(stderr, "%s: [master] log: %s\n", conf->path, log.text);
 		code = EXIT_CONFIG;
 	}
@@ -414,7 +419,8 @@ check_apps(const struct conf *conf)
 		struct err e;
 
 		err_clear(&e);
-		if (launch_check(conf, conf->apps[i], geteuid() == 0, &e) == 0)
+		log_origin_of_app(&origin, directory, NULL, conf->apps[i]);
+		if (launch_check(conf, conf->apps[i], &origin, geteuid() == 0, &e) == 0)
 			continue;
 		fprintf(stderr, "%s\n", e.text);
 		code = EXIT_CONFIG;
@@ -423,9 +429,9 @@ check_apps(const struct conf *conf)
 }
 
 static int
-test_config(const struct conf *conf)
+test_config(const struct conf *conf, const char *directory)
 {
-	int code = check_apps(conf);
+	int code = check_apps(conf, directory);
 
 	if (code == EXIT_DONE)
 		printf("%s: ok, %zu app%s\n", conf->path, conf->apps_len,
@@ -771,7 +777,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	if (a->task == TASK_CONTEXT)
 		code = print_context(conf, a->context);
 	else if (a->task == TASK_TEST)
-		code = test_config(conf);
+		code = test_config(conf, o->directory);
 	else
 		code = dump_config(conf, a->task == TASK_DUMP_SECRETS);
 	conf_unref(conf);

@@ -22,6 +22,7 @@
 #include "broodd/api/changes.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/logorigin.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/launch/servicedir.h"
 #include "broodd/loop/loop.h"
@@ -425,6 +426,26 @@ find_refused_files(const struct loop *l, struct words *refused)
 	str_free(&text);
 }
 
+/* Returns NULL if the app is new. */
+static const struct release *
+find_running_release(const struct loop *l, const struct conf_app *app)
+{
+	const struct app *a = core_find_app(l->core, app->name);
+
+	return a && a->generation ? launch_get_release(a->generation->launch) : NULL;
+}
+
+static void
+find_refused_master_log(const struct loop *l, struct words *refused)
+{
+	struct log_origin origin;
+	struct err e;
+
+	origin_of_master_log(l, l->conf, &origin);
+	if (conf_check_master_log(l->conf, &origin, &e) < 0)
+		words_add(refused, e.text);
+}
+
 void
 configure_warn_of_links(struct loop *l)
 {
@@ -436,16 +457,22 @@ configure_warn_of_links(struct loop *l)
 		const struct conf_app *app = l->conf->apps[i];
 
 		has_user |= app->user != NULL;
-		if (launch_check_links(l, app, &e) < 0) {
+		if (launch_check_links(l, app, find_running_release(l, app), &e) < 0) {
 			(void)err_wrap(&e, 0, "app %s", app->name);
 			words_add(&refused, e.text);
 		}
 	}
-	if (has_user)
+	if (has_user) {
+		find_refused_master_log(l, &refused);
 		find_refused_files(l, &refused);
+	}
 	for (size_t i = 0; i < refused.len; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
 		    "the next start or reload will be refused: %s", refused.items[i]);
+	if (refused.len > 0)
+		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
+		    "fix this before the next boot: one refused path keeps every app of this "
+		    "instance from starting; run apps that distrust each other in separate instances");
 	words_free(&refused);
 }
 
@@ -463,7 +490,7 @@ configure_all(struct loop *l, request_id request, struct err *e)
 		return r;
 	put_in_force(l, conf);
 	conf_unref(conf);
-	output_reconfigure(l->output, l->conf);
+	origin_reopen_master_log(l);
 	return start_all(l, request, e);
 }
 
@@ -520,22 +547,27 @@ configure_before_event(struct loop *l, const struct event *ev)
 static void
 follow_sections(struct loop *l)
 {
-	output_reconfigure(l->output, l->conf);
+	origin_reopen_master_log(l);
 	httpd_follow(l);
 }
 
 /* Checks users, programs and directories of the apps that would be started or rolled out. */
 static int
-check_changed(const struct core *core, const struct changes *changes, struct err *e)
+check_changed(const struct loop *l, const struct changes *changes, bool is_automatic, struct err *e)
 {
 	const struct conf *conf = changes->conf;
 
 	for (size_t i = 0; i < conf->apps_len; i++) {
 		const struct conf_app *app = conf->apps[i];
+		struct log_origin origin;
 
-		if (changes_find(changes, app->name) != CHANGE_KEEP &&
-		    (target_check_command(core_find_app(core, app->name), app, e) < 0 ||
-		        launch_check(conf, app, geteuid() == 0, e) < 0))
+		if (changes_find(changes, app->name) == CHANGE_KEEP)
+			continue;
+		/* Only an automatic rollout falls back on the release that runs. */
+		log_origin_init(&origin, l->options.directory,
+		    is_automatic ? find_running_release(l, app) : NULL, safepath_find_user(app->user));
+		if (target_check_command(core_find_app(l->core, app->name), app, e) < 0 ||
+		    launch_check(conf, app, &origin, geteuid() == 0, e) < 0)
 			return -EINVAL;
 	}
 	return 0;
@@ -620,7 +652,7 @@ configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish,
 		r = select_apps(l, app, wish->apps, ret, e);
 	else
 		changes_widen(ret, l->core, wish->plan, app);
-	if (r < 0 || (check && (r = check_changed(l->core, ret, e)) < 0))
+	if (r < 0 || (check && (r = check_changed(l, ret, wish->is_automatic, e)) < 0))
 		changes_done(ret);
 	return r;
 }

@@ -385,21 +385,43 @@ has_one_writer() {
 	[ ! -e private/requests ]
 }
 
-@test "a relative log works in root's release behind a user's link" {
+@test "a relative log in root's release behind a user's link works only for root's app" {
 	mkdir app/release
 	make_link $APP release app/current
 	cd app/current
 	add_app admin 'echo hello' "log = file:admin.log"
 	sed -i /^user/d brood.conf
-	add_app web 'echo hello' "log = file:web.log"
+	brood check
 	brood deploy
 	retry_until 20 grep -q hello admin.log
-	retry_until 20 grep -q hello web.log
-	brood shutdown
 	brood flush admin
 	[ ! -s admin.log ]
+	add_app web 'echo hello' "log = file:web.log"
+	for command in check 'deploy --dry-run' deploy; do
+		# shellcheck disable=SC2086 # several words
+		run_failing brood $command
+		[[ $output == *"use the real path $T/app/release/web.log"* ]]
+	done
+	brood shutdown
+	brood flush admin
+}
+
+@test "a relative log is not written or cleared behind a link to the project that has moved" {
+	install -d -o $APP app/data/1
+	make_link $APP 1 app/data/current
+	add_app web 'while echo hello; do sleep 0.1; done' "log = file:marker" "directory = /"
+	printf '%s\n' '[master]' 'log = file:master.log' >> brood.conf
+	cd app/data/current
+	brood deploy -c "$T/brood.conf"
+	cd "$T"
+	retry_until 20 grep -q hello app/data/1/marker
+	make_link $APP "$T/private" app/data/current
 	run_failing brood flush web
-	[[ $output == *"use the real path $T/app/release/web.log"* ]]
+	[[ $output == *"use the real path $T/private/marker"* ]]
+	run -0 brood upgrade
+	[[ $output == *"refused: app web: log"*"refused: [master] log"*"keeps every app of this instance from starting"* ]]
+	retry_until 20 eval '[[ $(brood status) == *"log lines are being lost"* ]]'
+	is_untouched
 }
 
 @test "a link that is swapped for ten seconds never gets a root-only file touched" {

@@ -4,7 +4,6 @@
 #include "brood/logs/logplace.h"
 
 #include <fcntl.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include "lib/util/units.h"
 #include "brood/start/saved.h"
 #include "lib/conf/conf.h"
+#include "lib/conf/logpath.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
@@ -80,22 +80,17 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 	const char *const streams[CONF_OUTPUTS] = {app->log_err_set ? "out" : NULL, "err", "copy"};
 	struct conf_log log = conf_app_log(app, output);
 	json_int_t uid = log.kind == LOG_TO_FILE ? safepath_find_user(app->user) : 0;
-	bool is_root_app = uid == 0 && geteuid() == 0;
-	struct str path = {0};
-	char real[PATH_MAX];
+	const struct log_origin origin = {.project = s->directory, .rule.user = (uid_t)uid};
+	const char *path = log.kind == LOG_TO_INHERIT ? own : NULL;
+	char full[LOGPATH_MAX];
 
-	/* For root's app, only the links that the setting itself names are judged. */
-	if (log.kind == LOG_TO_FILE && *log.path != '/' && s->directory)
-		str_addf(&path, "%s/",
-		    is_root_app && realpath(s->directory, real) ? real : s->directory);
-	if (log.kind == LOG_TO_FILE || (log.kind == LOG_TO_INHERIT && own))
-		str_add(&path, log.kind == LOG_TO_FILE ? log.path : own);
-	if (path.len > 0 && !str_failed(&path))
+	if (log.kind == LOG_TO_FILE)
+		path = logpath_locate(&origin, log.path, full);
+	if (path)
 		(void)json_array_append_new(
 		    places, json_pack("{s:o, s:o, s:s*, s:o*, s:I}", "app", json_shown(app->name),
-		                "path", json_shown(path.data), "stream", streams[output], "raw",
+		                "path", json_shown(path), "stream", streams[output], "raw",
 		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL, "uid", uid));
-	str_free(&path);
 }
 
 json_t *

@@ -13,7 +13,7 @@ struct conf *conffile_load(const char *path, struct str *errors);
 /* Appends up to 1 MiB of a file as it is, or nothing if it cannot be read. */
 void conffile_add_text(const char *path, struct str *out);
 /* For a dry run without a master. Returns true, with the reason in e, if root would refuse a link in one of the
- * paths that text names. Other errors are ignored. */
-bool conffile_has_refused_link(const char *text, struct err *e);
+ * paths that text names. Relative logs start at directory, which may be NULL. Other errors are ignored. */
+bool conffile_has_refused_link(const char *text, const char *directory, struct err *e);
 
 #endif

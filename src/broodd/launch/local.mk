@@ -23,6 +23,8 @@ src_broodd_launch_liblaunch_a_SOURCES = \
 	src/broodd/launch/launch.h \
 	src/broodd/launch/libexec.c \
 	src/broodd/launch/libexec.h \
+	src/broodd/launch/logorigin.c \
+	src/broodd/launch/logorigin.h \
 	src/broodd/launch/pathscan.c \
 	src/broodd/launch/pathscan.h \
 	src/broodd/launch/prepared.h \

@@ -10,9 +10,13 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/logorigin.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
+#include "broodd/output/output.h"
+#include "broodd/releases/releasefile.h"
+#include "lib/conf/links.h"
 #include "lib/log/log.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -29,6 +33,40 @@ const struct release *
 origin_of_served(const struct core *c)
 {
 	return release_of(rollback_find_newest(c, false));
+}
+
+/* Returns the newest release that served before this master started, or NULL. */
+static const struct release *
+find_recalled(const struct recalled *all)
+{
+	const struct recalled_app *newest = NULL;
+
+	for (size_t i = 0; all && i < all->len; i++)
+		if (!newest || all->apps[i].past.deployed.number > newest->past.deployed.number)
+			newest = &all->apps[i];
+	return newest ? newest->served.release : NULL;
+}
+
+void
+origin_of_master_log(const struct loop *l, const struct conf *conf, struct log_origin *ret)
+{
+	const struct release *running = origin_of_served(l->core);
+
+	if (conf->master.log != LOG_TO_FILE || *conf->master.log_path == '/') {
+		*ret = (struct log_origin){0};
+		return;
+	}
+	log_origin_init(ret, l->options.directory,
+	    running ? running : find_recalled(l->options.recalled), conf_master_log_user(conf));
+}
+
+void
+origin_reopen_master_log(struct loop *l)
+{
+	struct log_origin origin;
+
+	origin_of_master_log(l, l->conf, &origin);
+	output_reconfigure(l->output, l->conf, &origin);
 }
 
 static bool
@@ -62,6 +100,7 @@ origin_update(struct loop *l)
 		return;
 	if (use_paths(l, r->file, r->base) == 0 && chdir(r->base) < 0)
 		log_debug("directory_gone", NULL, "%s: %s", r->base, strerror(errno));
+	origin_reopen_master_log(l);
 }
 
 int

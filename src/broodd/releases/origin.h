@@ -6,8 +6,10 @@
 #ifndef BROOD_MASTER_ORIGIN_H
 #define BROOD_MASTER_ORIGIN_H
 
+struct conf;
 struct core;
 struct err;
+struct log_origin;
 struct loop;
 struct release;
 
@@ -20,6 +22,10 @@ void origin_update(struct loop *l);
 int origin_move(struct loop *l, const char *file, const char *directory, struct err *e);
 /* Makes a move last although the request has changed no app. */
 void origin_keep(struct loop *l);
+/* Describes where a relative path in conf's [master] log starts. *ret is valid until the origin changes. */
+void origin_of_master_log(const struct loop *l, const struct conf *conf, struct log_origin *ret);
+/* Opens the master's log where the configuration in force and the origin put it. */
+void origin_reopen_master_log(struct loop *l);
 void origin_done(struct loop *l);
 
 #endif

@@ -25,6 +25,8 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/links.c \
 	src/lib/conf/links.h \
 	src/lib/conf/list.c \
+	src/lib/conf/logpath.c \
+	src/lib/conf/logpath.h \
 	src/lib/conf/mode.c \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \
