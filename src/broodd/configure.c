@@ -38,6 +38,7 @@
 #include "broodd/releases/releasefile.h"
 #include "broodd/releases/targets.h"
 #include "lib/conf/conftext.h"
+#include "lib/conf/links.h"
 #include "lib/linux/notify.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
