@@ -118,7 +118,9 @@ end_deploy() {
 }
 
 @test "why does not blame the serving release for the error of a refused one" {
-	write_conf < <(app web)
+	echo "echo >&3; until [ -e $T/go ]; do sleep 0.1; done; seq -f %0100g 3000; exec sleep 600" \
+		> releases/1/web
+	write_conf < <(app web "log = file:$T/web.log")
 	brood deploy
 	ln -sfn releases/2 current
 	brood deploy
@@ -127,9 +129,10 @@ end_deploy() {
 	run -1 brood deploy
 	brood rollback
 	brood why web --json | json_holds '.details.last_error.release | endswith("/3")'
-	# A new master has the line only from the log file, which does not name the worker.
-	brood upgrade
-	brood why web --json | json_holds '.details.last_error | .line and (.release // "/3" | endswith("/3"))'
+	# After a flood, only the log file has the line, and it does not name the worker.
+	touch go
+	retry_until 20 grep -q 0003000 web.log
+	brood why web --json | json_holds '.details.last_error | .line and .release == null'
 }
 
 @test "the last line of a failed deploy leaves out a job that is running" {
