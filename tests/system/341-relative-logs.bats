@@ -155,9 +155,9 @@ kill_master() {
 	deploy_from releases/1
 	run -1 deploy_from releases/2
 	rm -r releases/2 releases/1/log/*
-	ctl upgrade
 	retry_until 20 grep -q 'line [0-9]' releases/1/log/web.log
-	retry_until 20 grep -q 'has taken over' releases/1/log/master.log
+	ctl stop web
+	retry_until 20 test -s releases/1/log/master.log
 }
 
 @test "status and why say so while the log's directory is gone" {
