@@ -217,9 +217,14 @@ plans() {
 	retry_until 30 grep -q stopped "/proc/$SPAWNED/status"
 	run -0 brood apply "$F"
 	[[ $output == *"warning: another user's supervisord (pid $SPAWNED)"* ]]
+	program b
+	run -0 brood apply conf.d/b.conf
+	[[ $output == *"warning: another user's supervisord (pid $SPAWNED)"* ]]
 	sed -i '1a user=nobody' "$F"
 	run -1 brood apply "$F"
 	[[ $output == *"nothing was changed: supervisord"* ]]
+	run -1 brood apply conf.d/b.conf
+	[[ $output == *"nothing was changed: supervisord (pid $SPAWNED)"* ]]
 	kill -KILL "$SPAWNED"
 }
 

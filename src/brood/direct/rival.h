@@ -10,7 +10,7 @@
 struct rival {
 	pid_t pid; /* 0 if /proc shows none */
 	/* Anyone can give a process that name. This one runs as root, the caller, the file's owner or the
-	 * user that its [supervisord] section names. */
+	 * user that [supervisord] names in its main file. */
 	bool is_credible;
 };
 
