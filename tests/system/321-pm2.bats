@@ -287,6 +287,55 @@ serves() {
 	has_variable web B=file
 }
 
+@test "an app's brood object overrides the translation, and survives a reload of the file" {
+	apps 'name: "a", out_file: "a.log"' 'name: "timed", out_file: "timed.log", time: true'
+	run -0 pm2 start apps.json --only timed
+	[[ $output != *log_lines* ]]
+	run -0 pm2 start apps.json --only a
+	[[ $output == *'brood: {log_lines: "raw"}'* ]]
+	mkdir sub && cp idle.sh sub && echo V=1 > sub/a.env
+	apps 'name: "a", args: "bare", cwd: "sub", out_file: "a.log", kill_timeout: 3000,
+		brood: {log_lines: "raw", env_file: "a.env", stop_timeout: "7s", log_keep: 3, log_rotate: "1M", stop_group: false, nice: null}'
+	for _ in 1 2; do
+		run -0 pm2 reload apps.json
+		[[ $output != *note:* ]]
+	done
+	retry_until 30 awk '$0 == "hello bare" { n++ } END { exit n != 2 }' sub/a.log
+	has_variable a V=1
+	run -0 brood import pm2 apps.json
+	[[ $output == *$'\nstop_timeout = 7s\n'* && $output == *$'\nstop_group = no\n'* && $output == *$'\nlog_keep = 3\n'* ]]
+}
+
+@test "take in a brood object makes a cluster worker of an app that starts through npm" {
+	need node npm
+	echo '{"scripts": {"start": "node a.js"}}' > package.json
+	echo 'console.log("worker:", require("cluster").isWorker); require("net").createServer().listen(0, "127.0.0.1")' > a.js
+	echo '{apps: [{name: "a", script: "npm", args: "start", brood: {take: "node"}}]}' > apps.json
+	pm2 start apps.json
+	retry_until 30 has_logged a 'worker: true'
+}
+
+@test "a wrong key in a brood object names its app, and changes nothing" {
+	for setting in 'log_line: "raw"' 'log_lines: "rwa"' 'log_lines: ""' 'log_lines: ["raw"]' 'user: "\u0002X\u0003"' \
+		'log_lines: "raw\nuser = root"' 'command: "true"' '"master.log": "none"' 'after: "a"'; do
+		apps 'name: "a"' "name: \"b\", brood: {$setting}"
+		run -78 brood start apps.json
+		key=${setting%%:*}
+		[[ $output == *"apps.json: b: "*"${key//\"/}"* ]]
+	done
+	lists .name ''
+	apps 'name: "a", brood: "raw"'
+	run -0 pm2 start apps.json
+	[[ $output == *"a: brood: was skipped"* ]]
+}
+
+@test "pm2-runtime leaves the format of the lines to a brood object" {
+	apps 'name: "a", brood: {log_lines: "json"}' 'name: "b", args: "bare"'
+	spawn bash -c 'exec pm2-runtime apps.json > printed'
+	retry_until 30 grep -qx 'hello bare' printed
+	retry_until 30 grep -q '^{.*"message":"hello ' printed
+}
+
 @test "serve is a program in PATH, except in a file" {
 	mock serve 'echo "serving $*"; exec sleep 1000'
 	pm2 start serve -- -s build

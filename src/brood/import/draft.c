@@ -42,6 +42,8 @@ struct draft_app {
 	char *spelling, *script, *program;
 	char *source_file; /* with source_line, the place of a supervisord program */
 	unsigned source_line;
+	bool has_startsecs;
+	long startsecs;
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
@@ -567,6 +569,19 @@ draft_set_program(struct draft *d, const struct about *at, const char *name)
 	at->app->program = copy(d, name);
 	at->app->source_file = copy(d, at->file);
 	at->app->source_line = at->line;
+}
+
+void
+draft_set_startsecs(struct draft_app *app, long secs)
+{
+	app->has_startsecs = true;
+	app->startsecs = secs;
+}
+
+long
+draft_get_startsecs(const struct draft_app *app)
+{
+	return app->has_startsecs ? app->startsecs : -1;
 }
 
 void

@@ -71,6 +71,9 @@ const char *draft_get_script(const struct draft_app *app);
 /* The supervisord program that the app stands for, alone or with others; otherwise NULL. Set it once. */
 void draft_set_program(struct draft *d, const struct about *at, const char *name);
 const char *draft_get_program(const struct draft_app *app);
+/* The startsecs of that program, or -1 if none was set. */
+void draft_set_startsecs(struct draft_app *app, long secs);
+long draft_get_startsecs(const struct draft_app *app);
 /* The names that supervisord gives the app's processes, in the order of their slots. */
 void draft_add_process(struct draft *d, struct draft_app *app, const char *name);
 const struct words *draft_get_processes(const struct draft_app *app);

@@ -16,7 +16,8 @@
 
 struct err;
 
-#define IMPORT_FILE_MAX (1024 * 1024)
+#define IMPORT_FILE_MAX  (1024 * 1024)
+#define IMPORT_STARTSECS 1 /* supervisord's default */
 
 enum path_kind {
 	PATH_NONE,
@@ -95,7 +96,7 @@ int import_supervisord(struct import *im, const char *text, size_t len, struct e
  * reads them itself. Also another negative errno: one that is the only one cannot be read. */
 int import_systemd(struct import *im, const struct words *files, struct err *e);
 
-/* Appends a message about text, which was rendered from the supervisord programs in d and loaded as `path`.
+/* Appends a message about text, which was rendered from the apps in d and loaded as `path`.
  * A leading "PATH:LINE:COLUMN" becomes the place in the user's own file. */
 void import_add_relocated(const struct draft *d, const char *text, const char *path,
     const char *message, struct str *out);

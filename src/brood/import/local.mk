@@ -1,6 +1,8 @@
 # Converts other supervisors' files into a configuration: text in, text out.
 noinst_LIBRARIES += src/brood/import/libimport.a
 src_brood_import_libimport_a_SOURCES = \
+	src/brood/import/broodkeys.c \
+	src/brood/import/broodkeys.h \
 	src/brood/import/bundler.c \
 	src/brood/import/bundler.h \
 	src/brood/import/commandline.c \

@@ -22,12 +22,13 @@ is_accounted_for(struct pm2 *p, const struct pm2_key *k, const char *member)
 	       draft_has_note(&p->im->draft, p->at.app, k->name);
 }
 
-/* Of the keys that are converted, only env takes an object. */
+/* Of the keys that are converted, only env and brood take an object. */
 static bool
 may_be_unused(const struct pm2_key *k, const json_t *v)
 {
 	return k->how == HOW_MAYBE ||
-	       (k->how == HOW_READ && json_is_object(v) && strcmp(k->name, "env") != 0);
+	       (k->how == HOW_READ && json_is_object(v) &&
+	           !word_is(k->name, (const char *const[]){"env", "brood", NULL}));
 }
 
 static void
@@ -90,6 +91,49 @@ add_user(struct pm2 *p)
 			    names[i][1], str_text(&text));
 		p->im->draft.failed |= str_failed(&text);
 		str_free(&text);
+	}
+}
+
+static void
+add_brood_key(struct pm2 *p, const char *key, const json_t *v)
+{
+	struct str name = {0}, value = {0}, from = {0};
+
+	if (json_is_boolean(v))
+		str_add(&value, json_is_true(v) ? "yes" : "no");
+	else if (json_is_string(v) || json_is_number(v))
+		pm2_add_scalar(&value, v);
+	/* A control character could pass for a hole. Like a list, it is refused as an empty value. */
+	if (!draft_is_text(str_text(&value), value.len))
+		str_reset(&value);
+	str_addf(&name, BROODKEYS_PREFIX "%s", key);
+	str_addf(&from, "%s=%s", str_text(&name), str_text(&value));
+	if (str_failed(&name) || str_failed(&value) || str_failed(&from))
+		p->im->draft.failed = true;
+	else
+		broodkeys_add(p->im, p->brood_keys,
+		    &(struct broodkey){.at = pm2_about(p, name.data),
+		        .from = from.data,
+		        .value = str_text(&value),
+		        .directory = p->directory});
+	str_free(&name);
+	str_free(&value);
+	str_free(&from);
+}
+
+static void
+add_brood_keys(struct pm2 *p)
+{
+	json_t *settings = json_object_get(p->app, "brood"), *v;
+	const char *key;
+
+	if (pm2_is_true(settings) && !json_is_object(settings))
+		NOTE(p, "brood", "write it as in brood: {log_lines: \"raw\"}",
+		    "was skipped: it is not an object");
+	json_object_foreach(settings, key, v)
+	{
+		if (pm2_is_given(v))
+			add_brood_key(p, key, v);
 	}
 }
 
@@ -175,6 +219,7 @@ fill_app(struct pm2 *p, const char *script)
 	import_privileges(p->im, p->at.app, p->im->world->is_restricted);
 	pm2_add_environment(p);
 	note_rest(p);
+	add_brood_keys(p);
 }
 
 /* shared has the members that are the same for all apps. */
@@ -254,9 +299,11 @@ static int
 import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 {
 	const json_t *apps = json_object_get(root, "apps"), *app;
-	struct pm2 shared = {.im = im, .is_dump = is_dump};
+	struct broodkeys brood_keys = {0};
+	struct pm2 shared = {.im = im, .brood_keys = &brood_keys, .is_dump = is_dump};
 	struct pm2_outside *outside = pm2_find_outside(im, &shared.outside_len);
 	size_t i;
+	int r;
 
 	if (!pm2_is_true(apps))
 		apps = json_object_get(root, "pm2");
@@ -277,10 +324,10 @@ import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 	if (!im->is_direct)
 		pm2_note_unset(im);
 	note_sections(im, root);
-	if (im->draft.failed)
-		return -ENOMEM;
-	if (im->draft.apps_len > 0)
-		return 0;
+	r = im->draft.failed ? -ENOMEM : broodkeys_check(im, &brood_keys, e);
+	broodkeys_done(&brood_keys);
+	if (r < 0 || im->draft.apps_len > 0)
+		return r;
 	return err_set(e, -EINVAL, "%s: no app with a script found; is it a PM2 ecosystem file?",
 	    im->draft.file);
 }

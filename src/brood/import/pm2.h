@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "lib/util/str.h"
+#include "brood/import/broodkeys.h"
 #include "brood/import/draft.h"
 #include "brood/import/import.h"
 
@@ -37,6 +38,7 @@ struct pm2_outside {
 /* An app on its way. */
 struct pm2 {
 	struct import *im;
+	struct broodkeys *brood_keys; /* of the whole file */
 	const json_t *app;
 	const json_t *deploy_env; /* of --env, or NULL */
 	struct about at;

@@ -299,6 +299,8 @@ pm2_add_log(struct pm2 *p)
 	    json_is_string(pm2_get(p, "log_file")) ? pm2_get_text(p, "log_file") : NULL;
 	const char *out = pm2_get_text(p, "out_file"), *err = pm2_get_text(p, "error_file");
 
+	if (p->im->is_runtime)
+		KEY(p, NULL, "log_lines", "raw");
 	if (pm2_is_true(pm2_get(p, "log_date_format")) || pm2_is_true(pm2_get(p, "time")))
 		KEY(p, pm2_from(p, "log_date_format", "time", NULL), "log_time", "local");
 	if (pm2_is_true(pm2_get(p, "disable_logs"))) {

@@ -207,11 +207,19 @@ uses_messages(const struct pm2 *p)
 	       pm2_is_true(pm2_get(p, "shutdown_with_message"));
 }
 
+static bool
+wants_cluster(const struct pm2 *p)
+{
+	const char *take = json_string_value(json_object_get(pm2_get(p, "brood"), "take"));
+
+	return p->im->wants_cluster || (take && broodkeys_wants_cluster(take));
+}
+
 /* npm does not pass messages on. */
 static enum keep_wrapper
 choose_wrapper(const struct pm2 *p)
 {
-	if (!p->im->is_direct || p->im->wants_cluster || p->instances != 1)
+	if (!p->im->is_direct || wants_cluster(p) || p->instances != 1)
 		return KEEP_NEVER;
 	return asks_for_cluster(p) || uses_messages(p) ? KEEP_UNLESS_NODE : KEEP_ALWAYS;
 }
@@ -313,7 +321,7 @@ expects_primary(struct pm2 *p)
 	bool may_leave_cluster = p->instances == 1 && !program->has_wrapper &&
 	                         !pm2_is_true(pm2_get(p, "shutdown_with_message"));
 
-	if (!p->im->is_direct || p->im->wants_cluster)
+	if (!p->im->is_direct || wants_cluster(p))
 		return false;
 	if (program->is_node_tool)
 		return may_leave_cluster && !asks_for_cluster(p) && can_hold_port(p);

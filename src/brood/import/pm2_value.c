@@ -30,6 +30,7 @@ static const struct pm2_key keys[] = {
     {"instance_var", {0}, HOW_READ, NULL, NULL},
     {"increment_var", {0}, HOW_READ, NULL, NULL},
     {"env", {0}, HOW_READ, NULL, NULL},
+    {"brood", {0}, HOW_READ, NULL, NULL},
     {"filter_env", {0}, HOW_READ, NULL, NULL},
     {"append_env_to_name", {0}, HOW_READ, NULL, NULL},
     {"port", {0}, HOW_READ, NULL, NULL},

@@ -312,7 +312,7 @@ import_supervisord(struct import *im, const char *text, size_t len, struct err *
 	if (r == 0 && im->draft.failed)
 		r = -ENOMEM;
 	if (r == 0)
-		r = sup_check_brood_keys(&s, e);
+		r = broodkeys_check(im, &s.brood_keys, e);
 	if (r == 0 && im->draft.apps_len == 0 && !im->is_update)
 		r = refuse_empty(im, &s, e);
 	for (size_t i = 0; i < s.logs_len; i++)
@@ -322,6 +322,6 @@ import_supervisord(struct import *im, const char *text, size_t len, struct err *
 	words_free(&s.names);
 	words_free(&s.values);
 	str_free(&s.from);
-	str_free(&s.key_error);
+	broodkeys_done(&s.brood_keys);
 	return r;
 }

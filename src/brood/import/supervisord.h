@@ -9,6 +9,7 @@
 
 #include "lib/util/str.h"
 #include "lib/util/words.h"
+#include "brood/import/broodkeys.h"
 #include "brood/import/draft.h"
 #include "brood/import/import.h"
 #include "brood/import/sections.h"
@@ -38,8 +39,7 @@ struct sup {
 	struct words names, values; /* environment of [supervisord] */
 	struct sup_log *logs; /* the files that the draft already writes to */
 	size_t logs_len;
-	bool has_brood_keys;
-	struct str key_error; /* about the first brood.KEY that could not be written */
+	struct broodkeys brood_keys;
 	/* the program at hand */
 	const struct ini_section *section;
 	struct about at;
@@ -93,11 +93,8 @@ void sup_add_log(struct sup *s);
 void sup_add_socket(struct sup *s);
 
 /* supervisord_keys.c */
-#define SUP_BROOD_PREFIX "brood."
 /* Writes the program's brood.KEY settings. Call it last, because they replace translated keys. */
 void sup_add_brood_keys(struct sup *s);
-/* Checks those of all programs. Returns 0, -ENOMEM, or -EINVAL with "FILE:LINE: text". */
-int sup_check_brood_keys(const struct sup *s, struct err *e);
 
 /* supervisord_program.c */
 bool sup_is_program(const struct ini_section *section);

@@ -28,7 +28,7 @@ struct ecosystem {
 	struct cli cli;
 	struct fileapps_input input;
 	struct fileapps apps;
-	const char *only[2], *settings[3];
+	const char *only[2], *settings[2];
 };
 
 static const json_t *
@@ -57,8 +57,7 @@ load_ecosystem(const struct pm2_call *c, const char *file, json_t *app, struct e
 	*e = (struct ecosystem){.cli = c->cli,
 	    .input.app = app,
 	    .only = {text_of(c->args.options, "only")},
-	    .settings = {
-	        "log_lines=raw", exits ? "master.exit_when=all-exited" : "master.exit_when=never"}};
+	    .settings = {exits ? "master.exit_when=all-exited" : "master.exit_when=never"}};
 	e->cli.pm2 = &e->input;
 	e->cli.verb = verb_find(is_foreground(c) ? "run" : "deploy");
 	if (!app) {
@@ -67,7 +66,7 @@ load_ecosystem(const struct pm2_call *c, const char *file, json_t *app, struct e
 		e->cli.watch = json_is_true(json_object_get(c->args.settings, "watch"));
 	}
 	if (is_foreground(c))
-		e->cli.set = (struct string_list){e->settings, 2};
+		e->cli.set = (struct string_list){e->settings, 1};
 	else
 		e->input.roster = roster_load(&e->cli);
 	/* A PM2 app without a master is not in the list, so a new one inherits nothing from it. */
