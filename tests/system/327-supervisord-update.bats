@@ -258,6 +258,41 @@ plans() {
 	workers_are shop=1 blog=0
 }
 
+@test "a release that renames its only program names the old file, whose programs stay" {
+	for name in worker queue; do
+		rm -f conf.d/* && program "$name"
+		mkdir -p "$T/releases" && cp -r . "$T/releases/$name"
+	done
+	old=$T/releases/worker/supervisord.conf
+	brood apply "$old"
+	run -0 brood apply "$T/releases/queue/supervisord.conf"
+	[[ $output == *"warning: "*"\`brood delete $old\`"* ]]
+	run -0 brood apply "$T/releases/queue/supervisord.conf"
+	[[ $output != *warning* ]]
+	workers_are worker=1 queue=1
+	brood delete "$old"
+	workers_are worker=0 queue=1
+}
+
+@test "startretries draws a note only where brood would not retry" {
+	program ignored autorestart=false startsecs=1 startretries=10 && program retried startsecs=1 startretries=10
+	program instant autorestart=false startretries=10 && program never autorestart=false startsecs=1 startretries=0
+	run -0 brood apply --dry-run "$F"
+	[ "$(grep -c startretries <<< "$output")" = 1 ]
+	[[ $output == *"ignored: startretries: is ignored"* && $output != *"(also"* ]]
+}
+
+@test "the first start of a program with a log file says how to get bare lines" {
+	program auto && program quiet stdout_logfile=NONE && program bare stdout_logfile=bare.log brood.log_lines=raw
+	run -0 brood apply "$F"
+	[[ $output != *log_lines* ]]
+	program a stdout_logfile=a.log && program b stderr_logfile=b.log
+	run -0 brood apply "$F"
+	[ "$(grep -c 'brood.log_lines=raw' <<< "$output")" = 1 ]
+	run -0 brood restart "$F"
+	[[ $output != *log_lines* ]]
+}
+
 @test "stop and delete refuse a broken file that may be another release, and name the applied one" {
 	program a
 	mkdir "$T/releases"

@@ -206,3 +206,11 @@ roster_match_spelling(const struct cli *cli, const char *word)
 	json_decref(roster);
 	return matches;
 }
+
+bool
+roster_may_run_batches(const json_t *status)
+{
+	return strcmp(text_of(status, "state"), "starting") == 0 &&
+	       number_of(status, "ready") == 0 &&
+	       json_array_size(json_object_get(status, "listeners")) == 0;
+}

@@ -12,6 +12,7 @@
  *	source		the absolute path of that file
  *	programs	app -> its [program:NAME], which may have become several apps
  *	processes	app -> the names of its processes, by slot; missing up to 0.8.0
+ *	startsecs	app -> its startsecs, if that is written and brood.ready is not; missing up to 0.9.0
  *
  * and in the background:
  *
@@ -54,5 +55,8 @@ json_int_t roster_hash_home(const char *pm2_home);
 bool roster_is_pm2_app(const struct instance *in, const char *app);
 /* Returns true if the master's apps came from a supervisord file. */
 bool roster_is_supervisord(const struct instance *in);
+/* Returns true if an app's status, which may be NULL, shows no port and no ready worker yet. A program that
+ * exits after each batch of work can stay like that forever. */
+bool roster_may_run_batches(const json_t *status);
 
 #endif
