@@ -21,7 +21,11 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/logging tests/bench/node/logging.cjs tests/bench/node/deploys.cjs tests/bench/node/deploys-chart.cjs \
 	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
-	tests/soak/project.py tests/soak/tls.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
+	tests/soak/tls.py
+EXTRA_DIST += tests/soak/year/__main__.py tests/soak/year/app.py tests/soak/year/commands.py tests/soak/year/excuses.py \
+	tests/soak/year/faults.py tests/soak/year/ledger.py tests/soak/year/logs.py tests/soak/year/model.py \
+	tests/soak/year/oracle.py tests/soak/year/plan.py tests/soak/year/project.py tests/soak/year/system.py \
+	tests/soak/year/visitors.py tests/soak/year/walk.py tests/soak/year/web.cjs
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
@@ -34,12 +38,10 @@ soak: all $(check_PROGRAMS)
 	done
 	PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
 		python3 $(abs_top_srcdir)/tests/soak/sleep.py 1000
-	for seed in 1 2 3 4; do \
-		PATH=$(abs_top_builddir):$$PATH \
-			python3 $(abs_top_srcdir)/tests/soak/walk.py $$seed 5 || exit; \
+	for run in '--seed 1 --minutes 15' '--seed 2 --unsteered' '--seed 3 --layout in-place' \
+		'--seed 4 --layout own-conf' '--seed 5 --layout no-link' '--seed 6 --layout spelled'; do \
+		PATH=$(abs_top_builddir):$$PATH python3 -B $(abs_top_srcdir)/tests/soak/year --minutes 5 $$run || exit; \
 	done
-	PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
-		python3 $(abs_top_srcdir)/tests/soak/project.py --jobs 4 $$(seq 0 16)
 
 bench: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \

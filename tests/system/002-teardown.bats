@@ -108,9 +108,9 @@ teardown_reports() {
 }
 
 @test "a bug in the master fails a soak test" {
-	need python3
+	need python3 node
 	export BROOD_LIBEXEC_DIR=$top_builddir:$top_builddir/src/brood-bind/.libs
-	BADMASTER=invariant run -1 python3 "$TESTS_DIR/soak/project.py" --steps 1 0
+	BADMASTER=invariant run -1 python3 -B "$TESTS_DIR/soak/year" --replay reopen
 	echo "$output"
 	[[ $output == *'the count of processes is wrong'* ]]
 }
