@@ -20,6 +20,10 @@ replay() {
 		prune 'rollback all keep' 'crash web' 'reboot clean' 'reboot clean pruned' apply
 }
 
+@test "so does one whose reload is canceled while one app already runs the new release" {
+	replay link 1 'canary site' 'reload + 2 rollback web'
+}
+
 @test "so does one with a brood.conf in each release" {
 	replay own-conf 2 'edit env site' 'deploy schema + 0.2 upgrade' rollback 'deploy again' \
 		'deploy migration keep' 'reboot clean' 'reboot hard new' 'restart site'

@@ -424,6 +424,7 @@ START_TEST(the_links_alone_identify_the_linked_code)
 	point("live", "green");
 	now = find(linked_apps[_i]);
 	linked = release_find_linked(old, confs[0]->apps[0]);
+	ck_assert_pstr_eq(linked->base, old->base);
 	ck_assert_uint_eq(linked->id.code, now->id.code);
 	ck_assert_str_eq(linked->root, now->root);
 	ck_assert_uint_ne(old->id.place, now->id.place);
