@@ -528,6 +528,18 @@ END
 	ctl shutdown
 }
 
+@test "a program that binds its socket can replace Node.js cluster workers on the same path" {
+	need node
+	echo 'require("http").createServer((q, r) => r.end(`${process.pid}`)).listen(`${__dirname}/app.sock`);' > app.js
+	printf '%s\n' '[app:web]' 'command = node app.js' 'workers = 1' > brood.conf
+	ctl deploy
+	sed -i 's/node app.js/python3 app.py/' brood.conf
+	ctl deploy
+	retry_until 60 left_all
+	is_served
+	ctl shutdown
+}
+
 # deploy_release N [KEY...]: app.py binds app.sock through the link, in the directory of a new release.
 deploy_release() {
 	mkdir -p "releases/$1"
