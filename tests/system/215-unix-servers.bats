@@ -564,6 +564,24 @@ count_release_warnings() {
 	ctl shutdown
 }
 
+@test "a release that is copied with hard links keeps the socket, even after the last one is pruned" {
+	deploy_release 1
+	inode=$(stat -c %i current/app.sock)
+	for n in 2 3; do
+		cp -al "releases/$((n - 1))" "releases/$n"
+		rm "releases/$n/app.py"
+		deploy_release "$n"
+		retry_until 60 left_all
+		rm -r "releases/$((n - 1))"
+		[ $n != 2 ] || ctl upgrade
+	done
+	ctl reload
+	[ "$(stat -c %i current/app.sock)" = "$inode" ]
+	[ "$(ls releases)" = 3 ]
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	ctl shutdown
+}
+
 @test "a path of listen that is inside a release draws that warning too" {
 	run -0 deploy_release 1 "listen = unix:$T/current/app.sock"
 	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
