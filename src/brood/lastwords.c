@@ -10,6 +10,7 @@
 
 #include "lib/client/lasterror.h"
 #include "lib/client/term.h"
+#include "lib/log/accessline.h"
 #include "lib/log/backtrace.h"
 #include "lib/util/str.h"
 
@@ -19,6 +20,8 @@
 struct line {
 	struct str text; /* as it is printed */
 	size_t rows;
+	const char *request; /* that an access line names, or NULL; points into the words */
+	size_t request_len;
 	bool is_frame, is_error, is_dropped;
 };
 
@@ -47,6 +50,13 @@ is_inner_frame(const struct line *lines, size_t len, size_t at)
 	return true;
 }
 
+static bool
+is_same_request(const struct line *a, const struct line *b)
+{
+	return a->request && b->request && a->request_len == b->request_len &&
+	       memcmp(a->request, b->request, a->request_len) == 0;
+}
+
 static void
 shorten(struct line *lines, size_t len, size_t rows_max)
 {
@@ -56,6 +66,9 @@ shorten(struct line *lines, size_t len, size_t rows_max)
 		kept++;
 	for (size_t i = len; i-- > 0 && count_rows(lines, len) > rows_max;)
 		lines[i].is_dropped = i != kept && is_inner_frame(lines, len, i);
+	/* The access lines of a repeated health check would push out an error that names no level. */
+	for (size_t i = 0; i + 2 < len && count_rows(lines, len) > rows_max; i++)
+		lines[i].is_dropped |= i != kept && is_same_request(&lines[i], &lines[i + 1]);
 	for (size_t i = 0; i < kept && count_rows(lines, len) > rows_max; i++)
 		lines[i].is_dropped = true;
 	/* The program may have survived that error, and named the fatal one last, in words of its own. */
@@ -90,6 +103,7 @@ lastwords_add(
 		                      *words == ' ' || *words == '\t' ||
 		                      strncmp(words, "\\x09", 4) == 0;
 		lines[len].is_error = words == error;
+		lines[len].request = accessline_find_request(words, n, &lines[len].request_len);
 		lines[len].rows = term_add_wrapped(&lines[len].text, str_text(&raw), width, prefix);
 		len++;
 		str_reset(&raw);

@@ -18,8 +18,7 @@
 #include "broodd/api/json.h"
 #include "broodd/api/requestlog.h"
 
-#define WORDS_BYTES_EACH 4096 /* of one obituary: the end is what counts */
-#define WORDS_BYTES_ALL  (512 * 1024) /* of all: the oldest lose theirs first */
+#define WORDS_BYTES_ALL (512 * 1024) /* of all obituaries: the oldest lose theirs first */
 
 /* An event as it is kept: its texts lie behind it. */
 struct event_record {
@@ -358,9 +357,9 @@ shorten_words(char *words)
 	const char *from, *line;
 	char *kept;
 
-	if (len < WORDS_BYTES_EACH)
+	if (len < JOURNAL_WORDS_BYTES)
 		return words;
-	from = words + len - (WORDS_BYTES_EACH - 1);
+	from = words + len - (JOURNAL_WORDS_BYTES - 1);
 	line = strchr(from, '\n');
 	if (line != NULL && line[1] != '\0')
 		from = line + 1;

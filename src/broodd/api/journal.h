@@ -18,6 +18,7 @@
 #define JOURNAL_OBITUARIES 4		/* per slot */
 #define JOURNAL_LAST_LINES 20
 #define JOURNAL_OUTPUT_LINES 10
+#define JOURNAL_WORDS_BYTES 4096	/* of one obituary: the end is what counts */
 
 struct journal;
 struct requestlog;

@@ -2,8 +2,8 @@
  * lastlines: finds the last lines of one process in its app's ring buffer, for its exit record.
  *
  * Both functions append up to n escaped lines, each with a newline. If there are more, repeats of the last access
- * line are dropped first, except for the last four access lines, which count as one. Then stack traces are
- * abridged, because most languages name the error above the frames.
+ * line are dropped first. If there is room, the last four access lines are kept, and count as one. Then stack
+ * traces are abridged, because most languages name the error above the frames.
  */
 #ifndef BROOD_OUTPUT_LASTLINES_H
 #define BROOD_OUTPUT_LASTLINES_H

@@ -1,6 +1,8 @@
 # Log lines, records and rotation.
 noinst_LTLIBRARIES += src/lib/log/liblog.la
 src_lib_log_liblog_la_SOURCES = \
+	src/lib/log/accessline.c \
+	src/lib/log/accessline.h \
 	src/lib/log/backtrace.c \
 	src/lib/log/backtrace.h \
 	src/lib/log/linelevel.c \
