@@ -141,6 +141,25 @@ END
 	stop_master
 }
 
+@test "the release of a job's next run is masked like that of its last run" {
+	need_root
+	need setpriv
+	open_to_all
+	export TOKEN=$MARK-token
+	mkdir "$T/$TOKEN"
+	write_conf << END
+control_group = 65533
+[app:job]
+command = true
+directory = $T/\${TOKEN}
+schedule = @yearly
+END
+	start_master
+	run -0 member describe job --json
+	[[ $output == *next_release* && $output != *"$MARK"* ]]
+	stop_master
+}
+
 # page_shows APP FILTER: saves all that both pages serve, and succeeds if both match jq's FILTER for that app.
 page_shows() {
 	local page
