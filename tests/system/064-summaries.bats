@@ -146,6 +146,14 @@ end_deploy() {
 	[[ ${lines[-1]} == *"running release 1: web 1/1; "* && ${lines[-1]} != *cleanup* ]]
 }
 
+@test "the hint does not say that a missing link points to the refused release" {
+	write_conf < <(app web)
+	brood deploy
+	ln -sfn releases/4 current
+	run -78 brood deploy
+	[[ $output == *"current does not point to a release; to move the link back"* ]]
+}
+
 @test "a first start that times out shows the last words of a worker that is still stopping" {
 	echo 'echo no password >&2; exec sleep 600' > releases/1/web
 	write_conf < <(app web 'ready_timeout = 8s')
