@@ -540,6 +540,25 @@ END
 	ctl shutdown
 }
 
+@test "--uds alone does not let a signal interrupt the first worker's unlink()" {
+	cat - app.py > signaled.py << 'END'
+import os, signal
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+for _ in range(3000):
+    open("scratch", "w").close()
+    try:
+        os.unlink("scratch")
+    except InterruptedError:
+        open("interrupted", "w").close()
+signal.setitimer(signal.ITIMER_REAL, 0)
+END
+	brood start -a web -n 1 --set ready=listening -- python3 signaled.py --uds
+	retry_until 20 is_served
+	[ ! -e interrupted ]
+	ctl shutdown
+}
+
 # deploy_release N [KEY...]: app.py binds app.sock through the link, in the directory of a new release.
 deploy_release() {
 	mkdir -p "releases/$1"

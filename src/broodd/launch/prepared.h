@@ -148,6 +148,8 @@ void launch_close_listeners(struct loop *l, struct launch *la);
 bool launch_is_given(const struct launch *la, size_t listener);
 /* Returns true if la has that very listener, and not just one with the same address. */
 bool launch_has_listener(const struct launch *la, const struct listener *ls);
+/* Returns true if the command contains "unix:", ".sock" or "php-fpm". */
+bool launch_suggests_unix_socket(const struct launch *la);
 /* Returns true if the command is that of a known server, or names the UNIX socket at path. */
 bool launch_is_meant_to_serve(const struct launch *la, const char *path);
 /* Returns true if the app has `offer`, and no setting says that its program takes a socket. */
