@@ -362,6 +362,16 @@ START_TEST(equal_parts_are_the_same_release)
 }
 END_TEST
 
+START_TEST(a_default_that_is_written_makes_no_other_release)
+{
+	uint64_t number = find("command = sh app")->id.number;
+
+	ck_assert_uint_eq(find("command = sh app\nready_timeout = 1m")->id.number, number);
+	ck_assert_uint_eq(find("command = sh app\nrestart_limit = 10/1m")->id.number, number);
+	ck_assert_uint_ne(find("command = sh app\nready_timeout = 2m")->id.number, number);
+}
+END_TEST
+
 START_TEST(a_service_keeps_its_first_directory)
 {
 	const char *keys = "command = sh @/data/app\nredeploy = no";
@@ -522,6 +532,7 @@ main(void)
 	tcase_add_test(t, a_variable_keeps_its_release);
 	tcase_add_test(t, a_target_cannot_change_a_shell_command);
 	tcase_add_test(t, equal_parts_are_the_same_release);
+	tcase_add_test(t, a_default_that_is_written_makes_no_other_release);
 	tcase_add_test(t, a_service_keeps_its_first_directory);
 	tcase_add_test(t, only_the_code_can_block_a_rollback);
 	tcase_add_test(t, a_saved_release_is_the_same_release);
