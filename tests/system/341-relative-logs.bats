@@ -170,3 +170,29 @@ kill_master() {
 	retry_until 20 eval '! status_mentions "log lines are being lost"'
 	retry_until 20 eval 'zcat -f shared/log/web.log* | grep -q "lines* lost"'
 }
+
+# keeps_logging DIRECTORY: the real directory of the logs, to which the project's path no longer leads.
+keeps_logging() {
+	run -0 ctl describe web
+	[[ $output == *"$T/$1/web.log"* ]]
+	ctl upgrade
+	retry_until 20 grep -q 'has taken over' "$1/master.log"
+	rm "$1/web.log"
+	retry_until 20 grep -q 'line [0-9]' "$1/web.log"
+}
+
+@test "the logs stay with a project that has been renamed" {
+	add_release 1
+	deploy_from releases/1
+	mv releases/1 releases/moved
+	keeps_logging releases/moved/log
+}
+
+@test "the logs stay with the release after its link has been removed" {
+	add_release 1
+	echo 'log_mkdir = yes' >> current/brood.conf
+	deploy_from current
+	rm current
+	keeps_logging releases/1/log
+	[ ! -e current ]
+}

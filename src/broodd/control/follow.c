@@ -21,6 +21,7 @@
 #include "lib/proto/lines.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
+#include "broodd/launch/logorigin.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 
@@ -298,6 +299,14 @@ add_log_file(const struct client *c, json_t *files, const char *app, enum conf_o
 	str_free(&masked);
 }
 
+static char *
+find_log_file(const struct loop *l, const struct app *a, enum conf_output output, bool raw_too)
+{
+	char *path = output_app_file(l->output, a->name, output, raw_too);
+
+	return a->generation ? launch_find_log(l, a->generation, output, path) : path;
+}
+
 /* Returns the log files of the apps, for clients that want older lines than the master has. With `all`, it
  * includes raw logs and copies. */
 static json_t *
@@ -311,9 +320,9 @@ files_to_json(const struct client *c, const char *only, bool all)
 
 		if (only[0] != '\0' && strcmp(only, a->name) != 0)
 			continue;
-		out = output_app_file(l->output, a->name, CONF_OUT, all);
-		err = output_app_file(l->output, a->name, CONF_ERR, all);
-		copy = all ? output_app_file(l->output, a->name, CONF_COPY, true) : NULL;
+		out = find_log_file(l, a, CONF_OUT, all);
+		err = find_log_file(l, a, CONF_ERR, all);
+		copy = all ? find_log_file(l, a, CONF_COPY, true) : NULL;
 		if (out && err && strcmp(out, err) == 0) {
 			add_log_file(c, files, a->name, CONF_OUT, out, NULL);
 		} else {

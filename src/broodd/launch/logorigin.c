@@ -8,28 +8,46 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broodd/core/model/cluster.h"
+#include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
-#include "lib/conf/conf.h"
+#include "lib/util/mem.h"
+
+static void
+use_former_target(struct log_origin *origin, const struct release *running)
+{
+	char *pinned = release_pin_path(running, running->base, strdup(running->base));
+
+	if (pinned && strcmp(pinned, running->base) != 0) {
+		(void)snprintf(origin->release, sizeof(origin->release), "%s", pinned);
+		release_count_links(running, pinned, &origin->rule);
+	}
+	free(pinned);
+}
+
+/* The project has been renamed, or its link has been removed. The master is still inside it. */
+static void
+use_working_directory(struct log_origin *origin)
+{
+	if (getcwd(origin->release, sizeof(origin->release)))
+		safepath_add_link(&origin->rule, origin->project);
+	else
+		origin->release[0] = '\0';
+}
 
 void
 log_origin_init(
     struct log_origin *ret, const char *project, const struct release *running, uid_t user)
 {
-	char *pinned;
-
 	*ret = (struct log_origin){.project = project, .rule.user = user};
-	if (!running)
-		return;
-	pinned = release_pin_path(running, running->base, strdup(running->base));
-	if (pinned && strcmp(pinned, running->base) != 0) {
-		(void)snprintf(ret->release, sizeof(ret->release), "%s", pinned);
-		release_count_links(running, pinned, &ret->rule);
-	}
-	free(pinned);
+	if (running)
+		use_former_target(ret, running);
+	if (project && !*ret->release && access(project, F_OK) < 0)
+		use_working_directory(ret);
 }
 
 /* If releases are deployed from their real paths, the master's directory may still be that of one that has just
@@ -43,14 +61,17 @@ choose_project(const char *project, const struct release *running)
 }
 
 static bool
+is_relative(struct conf_log log)
+{
+	return log.kind == LOG_TO_FILE && *log.path != '/';
+}
+
+static bool
 has_relative_log(const struct conf_app *app)
 {
-	for (int i = 0; i < CONF_OUTPUTS; i++) {
-		struct conf_log log = conf_app_log(app, i);
-
-		if (log.kind == LOG_TO_FILE && *log.path != '/')
+	for (int i = 0; i < CONF_OUTPUTS; i++)
+		if (is_relative(conf_app_log(app, i)))
 			return true;
-	}
 	return false;
 }
 
@@ -75,4 +96,19 @@ launch_prepare_output(struct loop *l, const struct launch *la, struct err *e)
 
 	log_origin_of_app(&origin, l->options.directory, la->release, la->app);
 	return output_app_prepare(l->output, la->app, &origin, e);
+}
+
+char *
+launch_find_log(
+    const struct loop *l, const struct generation *g, enum conf_output output, char *path)
+{
+	struct conf_log log = conf_app_log(g->conf, output);
+	struct log_origin origin;
+	char full[LOGPATH_MAX];
+
+	if (!path || !is_relative(log) || access(path, F_OK) == 0)
+		return path;
+	mem_free(path);
+	log_origin_of_app(&origin, l->options.directory, launch_get_release(g->launch), g->conf);
+	return mem_strdup(logpath_locate(&origin, log.path, full));
 }

@@ -6,10 +6,11 @@
 
 #include <sys/types.h>
 
+#include "lib/conf/conf.h"
 #include "lib/conf/logpath.h"
 
-struct conf_app;
 struct err;
+struct generation;
 struct launch;
 struct loop;
 struct release;
@@ -22,5 +23,9 @@ void log_origin_of_app(struct log_origin *ret, const char *project, const struct
     const struct conf_app *app);
 /* Calls output_app_prepare() for the app and the release of la. */
 int launch_prepare_output(struct loop *l, const struct launch *la, struct err *e);
+/* Takes over path, a result of output_app_file(), and returns it. If a relative log is no longer there, returns
+ * its present path instead, or NULL without memory. The caller frees the result with mem_free(). */
+char *launch_find_log(
+    const struct loop *l, const struct generation *g, enum conf_output output, char *path);
 
 #endif

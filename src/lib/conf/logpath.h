@@ -5,7 +5,7 @@
  * not do: it is pruned after a few deploys, and it hides a user's link from lib/linux/safepath.h.
  *
  * That link may lead to a refused release, which lacks the log's directory. The path then starts at the release
- * that runs.
+ * that runs. If the project's directory itself is missing, the path starts at the master's working directory.
  */
 #ifndef BROOD_LIB_CONF_LOGPATH_H
 #define BROOD_LIB_CONF_LOGPATH_H
@@ -19,8 +19,7 @@
 
 struct log_origin {
 	const char *project; /* absolute, as the user names it; NULL: the working directory */
-	char release
-	    [PATH_MAX]; /* where it led for the release that runs, if its link has moved; or "" */
+	char release[PATH_MAX]; /* where it used to lead, if that has changed; or "" */
 	struct safepath rule; /* the log's user, and the links that led to `release` */
 	bool makes_directory; /* log_mkdir */
 };
