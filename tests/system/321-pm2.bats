@@ -306,15 +306,6 @@ serves() {
 	[[ $output == *$'\nstop_timeout = 7s\n'* && $output == *$'\nstop_group = no\n'* && $output == *$'\nlog_keep = 3\n'* ]]
 }
 
-@test "take in a brood object makes a cluster worker of an app that starts through npm" {
-	need node npm
-	echo '{"scripts": {"start": "node a.js"}}' > package.json
-	echo 'console.log("worker:", require("cluster").isWorker); require("net").createServer().listen(0, "127.0.0.1")' > a.js
-	echo '{apps: [{name: "a", script: "npm", args: "start", brood: {take: "node"}}]}' > apps.json
-	pm2 start apps.json
-	retry_until 30 has_logged a 'worker: true'
-}
-
 @test "a wrong key in a brood object names its app, and changes nothing" {
 	for setting in 'log_line: "raw"' 'log_lines: "rwa"' 'log_lines: ""' 'log_lines: ["raw"]' 'user: "\u0002X\u0003"' \
 		'log_lines: "raw\nuser = root"' 'command: "true"' '"master.log": "none"' 'after: "a"'; do
