@@ -601,6 +601,22 @@ count_release_warnings() {
 	ctl shutdown
 }
 
+@test "a program may delete its socket by the name that it had in a release that has been pruned" {
+	deploy_release 1
+	# Gunicorn does this when it exits.
+	echo 'os.unlink(s.getsockname())' >> app.py
+	for n in 2 3; do
+		cp -al "releases/$((n - 1))" "releases/$n"
+		rm "releases/$n/app.py"
+		deploy_release "$n"
+		retry_until 60 left_all
+		rm -r "releases/$((n - 1))"
+	done
+	run -0 ctl events
+	ctl shutdown
+	[[ $output == *"exit 0"* && $output != *"exit 1"* ]]
+}
+
 @test "a path of listen that is inside a release draws that warning too" {
 	run -0 deploy_release 1 "listen = unix:$T/current/app.sock"
 	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
