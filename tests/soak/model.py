@@ -15,6 +15,7 @@ marked @step that runs it and updates the model; a new prediction goes in observ
 """
 
 import ctypes
+import glob
 import json
 import os
 import random
@@ -103,8 +104,9 @@ class App:
 
 def descendants(pid: int) -> list[int]:
     found = []
-    for children in Path(f"/proc/{pid}/task").glob("*/children"):
-        for child in map(int, read(children).split()):
+    # Unlike Path.glob(), this does not fail if the process exits meanwhile.
+    for children in glob.glob(f"/proc/{pid}/task/*/children"):
+        for child in map(int, read(Path(children)).split()):
             found += [child, *descendants(child)]
     return found
 
