@@ -30,7 +30,8 @@
 
 struct readiness {
 	struct throttle throttle;
-	uv_poll_t notify, line;
+	uv_poll_t notify;
+	uv_poll_t *line; /* NULL once line_fd is closed */
 	struct proc *proc;
 	int notify_fd, line_fd;
 	pid_t reporter; /* the process whose READY=1 counted; 0 = none */
@@ -38,10 +39,14 @@ struct readiness {
 	bool closed;
 };
 
+/* The handle must not outlive its descriptor: uv_close() removes that number from the epoll set,
+ * even if another handle is using it by then. */
 static void
 close_line(struct readiness *r)
 {
-	(void)uv_poll_stop(&r->line);
+	if (r->line)
+		HANDLES_CLOSE(mem_free, r->line, r->line);
+	r->line = NULL;
 	fd_close(&r->line_fd);
 }
 
@@ -232,6 +237,24 @@ open_poll(struct readiness *r, uv_poll_t *h, int *fd, uv_poll_cb cb)
 	return uv_poll_start(h, UV_READABLE, cb);
 }
 
+static int
+open_line(struct readiness *r)
+{
+	int err;
+
+	if (r->line_fd < 0)
+		return 0;
+	r->line = mem_calloc(1, sizeof(*r->line));
+	if (!r->line)
+		return -ENOMEM;
+	err = open_poll(r, r->line, &r->line_fd, on_line);
+	if (!r->line->data) { /* libuv has refused it */
+		mem_free(r->line);
+		r->line = NULL;
+	}
+	return err;
+}
+
 struct readiness *
 readiness_open(struct proc *p, int notify_fd, int ready_fd)
 {
@@ -251,7 +274,7 @@ readiness_open(struct proc *p, int notify_fd, int ready_fd)
 	(void)throttle_init(&r->throttle, &p->loop->uv, on_refilled, r); /* cannot fail */
 	err = open_poll(r, &r->notify, &r->notify_fd, on_notify);
 	if (err == 0)
-		err = open_poll(r, &r->line, &r->line_fd, on_line);
+		err = open_line(r);
 	if (err == 0)
 		return r;
 	readiness_close(r);
@@ -280,10 +303,9 @@ readiness_close(struct readiness *r)
 	if (!r || r->closed)
 		return;
 	r->closed = true;
-	HANDLES_CLOSE(mem_free, r, &r->throttle.timer, r->notify.data ? &r->notify : NULL,
-	    r->line.data ? &r->line : NULL);
+	HANDLES_CLOSE(mem_free, r, &r->throttle.timer, r->notify.data ? &r->notify : NULL);
 	fd_close(&r->notify_fd);
-	fd_close(&r->line_fd);
+	close_line(r);
 }
 
 void
