@@ -4,7 +4,6 @@
  */
 #include "sys_support.h"
 
-#include <linux/filter.h>
 #include <netinet/tcp.h>
 
 #include "net_support.h"
@@ -128,8 +127,7 @@ count_retransmissions(int fd)
 
 START_TEST(a_retransmission_does_not_restart_the_wait)
 {
-	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-	const struct sock_fprog unreachable = {1, &drop};
+	const int min_ttl = 255; /* makes the server drop every packet, without privileges */
 	int listener, client, server;
 	uint16_t port = open_listener("127.0.0.1", &listener);
 	struct port_socket s;
@@ -138,8 +136,7 @@ START_TEST(a_retransmission_does_not_restart_the_wait)
 	server = accept_one(listener);
 	ck_assert_int_eq(write(server, "hello", 5), 5);
 	wait_until(find_client(port).has_received && find_client(port).received_ms >= 50);
-	ck_assert_int_eq(
-	    setsockopt(server, SOL_SOCKET, SO_ATTACH_FILTER, &unreachable, sizeof(unreachable)), 0);
+	ck_assert_int_eq(setsockopt(server, IPPROTO_IP, IP_MINTTL, &min_ttl, sizeof(min_ttl)), 0);
 	ck_assert_int_eq(write(client, "query", 5), 5);
 	wait_until(count_retransmissions(client) >= 3);
 	s = find_client(port);
