@@ -240,7 +240,7 @@ plan_of(const struct launch *l, bool steered)
 
 	plan.intercepted = l->adhoc;
 	plan.picks_addresses |= l->adhoc;
-	plan.expects_unix_bind = l->adhoc && !l->conf.schedule.text && l->index % 4 == 1;
+	plan.expects_unix_bind = l->adhoc && !l->conf.schedule.text && l->index % 4 == 2;
 	return plan;
 }
 
