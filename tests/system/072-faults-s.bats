@@ -121,7 +121,7 @@ END
 	[ "${#pids[@]}" = 100 ]
 	retry_until 20 log_count_is 'killed by SIGKILL' 100
 	retry_until 20 fds_at_most "$MASTER" "$before"
-	stop_master
+	stop_master 120 # in a container, this takes the master half a second of CPU time
 	[ "$MASTER_EXIT" = 0 ]
 }
 
