@@ -617,6 +617,48 @@ count_release_warnings() {
 	[[ $output == *"exit 0"* && $output != *"exit 1"* ]]
 }
 
+# refuse_hard_linked_release: release 2 binds the socket, and is rolled back. Its worker stays until the file "go" exists.
+refuse_hard_linked_release() {
+	deploy_release 1
+	OLD_WORKERS=$(pids)
+	echo "while not os.path.exists('$T/go'): select.select([], [], [], 0.05)" >> app.py
+	sed -i "s,^s.setblocking.*,&; open('$T/bound'\, 'w')," app.py
+	cp -al releases/1 releases/2
+	rm releases/2/app.py
+	deploy_release 2 'ready = notify' 'ready_timeout = 2m' 'stop_timeout = 2m' 3>&- &
+	local deploy=$!
+	retry_until 60 test -e bound
+	ctl rollback --no-wait
+	! wait $deploy || return 1
+	ln -sfn releases/1 current
+}
+
+@test "the master does not put a socket back into a refused release that is being deleted" {
+	refuse_hard_linked_release
+	rm releases/2/app.sock
+	run ! left_all
+	run ! left_all # the master has handled the deletion before this second request
+	[ ! -e releases/2/app.sock ]
+	touch go
+	ctl shutdown
+}
+
+@test "deleting a refused release that shares the socket does not replace the old workers" {
+	refuse_hard_linked_release
+	touch go
+	retry_until 60 left_all
+	ctl upgrade
+	rm -r releases/2
+	# The check that recreates the control socket also looks for lost listeners.
+	rm "$BROOD_RUN_DIR/$NAME.sock"
+	retry_until 20 test -S "$BROOD_RUN_DIR/$NAME.sock"
+	run -0 ctl events
+	[[ $output != *"new workers will recreate it"* ]]
+	[ "$(pids)" = "$OLD_WORKERS" ]
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	ctl shutdown
+}
+
 @test "a path of listen that is inside a release draws that warning too" {
 	run -0 deploy_release 1 "listen = unix:$T/current/app.sock"
 	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
