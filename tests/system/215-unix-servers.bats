@@ -643,6 +643,16 @@ refuse_hard_linked_release() {
 	ctl shutdown
 }
 
+@test "a refused release gets its socket back while the link still points to it" {
+	refuse_hard_linked_release
+	touch go
+	ln -sfn releases/2 current
+	rm releases/2/app.sock
+	retry_until 20 test -S current/app.sock
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	ctl shutdown
+}
+
 @test "deleting a refused release that shares the socket does not replace the old workers" {
 	refuse_hard_linked_release
 	touch go
