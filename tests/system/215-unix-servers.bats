@@ -603,6 +603,8 @@ count_release_warnings() {
 
 @test "a program may delete its socket by the name that it had in a release that has been pruned" {
 	deploy_release 1
+	# The first two workers race to bind the socket, and the loser exits 1.
+	first_crashes=$(ctl events | grep -c 'exit 1' || true)
 	# Gunicorn does this when it exits.
 	echo 'os.unlink(s.getsockname())' >> app.py
 	for n in 2 3; do
@@ -614,7 +616,8 @@ count_release_warnings() {
 	done
 	run -0 ctl events
 	ctl shutdown
-	[[ $output == *"exit 0"* && $output != *"exit 1"* ]]
+	[[ $output == *"exit 0"* ]]
+	[ "$(grep -c 'exit 1' <<< "$output")" = "$first_crashes" ]
 }
 
 # refuse_hard_linked_release: release 2 binds the socket, and is rolled back. Its worker stays until the file "go" exists.
