@@ -52,9 +52,11 @@ END
 	start_master_with_clock
 	year=$(date -u +%Y)
 	log_has "^$year-"
-	# While it waits for its next try the clock goes a day forth, a day back, and to 1970.
 	touch "$T/bad"
 	kill -KILL "$(app 'slots[0].worker.pid')"
+	# The first restart has no delay, so it must not be among those that are timed.
+	retry_until 20 deaths_above 1
+	# While it waits for its next try the clock goes a day forth, a day back, and to 1970.
 	for clock in +1d -1d '@1970-01-01 00:00:10' +400d '@2038-01-19 03:14:05'; do
 		began=$(uptime_cs)
 		deaths=$(app deaths)
