@@ -187,10 +187,12 @@ orphans = keep"
 	touch go
 	retry_until 20 test -e asks
 	retry_until 20 has_unread "$MASTER"
-	kill -KILL "$(pgrep -P "$MASTER" -f 'broodd: keeper')"
+	keeper=$(pgrep -P "$MASTER" -f 'broodd: keeper')
+	kill -KILL "$keeper"
+	retry_until 20 ended "$keeper"
 	kill -CONT "$MASTER"
 	retry_until 20 ready_is 2
-	log_count_is 'the keeper exited' 1
+	retry_until 20 log_count_is 'the keeper exited' 1
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
