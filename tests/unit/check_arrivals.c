@@ -1,11 +1,13 @@
 /*
  * Tests of how the master sees the clients of a socket: lib/linux/arrivals.c, conns_open() and
- * unixsock_count_connections(). Each test runs with a TCP socket and with a UNIX socket.
+ * unixsock_count_connections(). Most tests run with a TCP socket and with a UNIX socket.
  */
 #include "sys_support.h"
 
 #include <netinet/in.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include "lib/linux/arrivals.h"
 #include "lib/linux/unixsock.h"
@@ -87,6 +89,42 @@ START_TEST(a_connection_counts_until_the_server_closes_it)
 }
 END_TEST
 
+static int
+bind_file(const char *path)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	ck_assert_uint_lt(strlen(path), sizeof(address.sun_path));
+	memcpy(address.sun_path, path, strlen(path));
+	ck_assert_int_eq(bind(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
+	return fd;
+}
+
+/* A program holds such a socket until the master's listener has taken its place. */
+START_TEST(a_socket_that_is_only_bound_to_the_same_path_is_no_connection)
+{
+	int bound = bind_file(in_dir("app.sock")), listener, client, server;
+
+	ck_assert_int_eq(unlink(in_dir("app.sock")), 0);
+	listener = bind_file(in_dir("app.sock"));
+	ck_assert_int_eq(listen(listener, 8), 0);
+	ck_assert(!unixsock_is_connection_of(bound, listener));
+	ck_assert(!unixsock_is_connection_of(listener, listener));
+	ck_assert_int_eq(unixsock_count_connections(listener), 0);
+
+	/* A real connection counts even after its client has left. */
+	server = connect_and_accept(listener, &client);
+	ck_assert_int_eq(close(client), 0);
+	ck_assert(unixsock_is_connection_of(server, listener));
+	ck_assert_int_eq(unixsock_count_connections(listener), 1);
+
+	/* So does one that is still queued. */
+	ck_assert_int_ge(unixsock_connect(in_dir("app.sock")), 0);
+	ck_assert_int_eq(unixsock_count_connections(listener), 2);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -94,5 +132,6 @@ main(void)
 
 	tcase_add_loop_test(t, a_connection_that_has_come_and_gone_is_reported_once, 0, KINDS);
 	tcase_add_loop_test(t, a_connection_counts_until_the_server_closes_it, 0, KINDS);
+	tcase_add_test(t, a_socket_that_is_only_bound_to_the_same_path_is_no_connection);
 	return support_main("arrivals", t);
 }

@@ -214,13 +214,13 @@ bool
 unixsock_is_connection_of(int fd, int listener)
 {
 	struct sockaddr_un a, b;
-	socklen_t a_len = sizeof(a), b_len = sizeof(b), len = sizeof(int);
-	int listens = 1;
+	socklen_t a_len = sizeof(a), b_len = sizeof(b);
 
+	/* The listener has the same name, and so does a socket that a program has only bound there. */
 	return getsockname(fd, (struct sockaddr *)&a, &a_len) == 0 &&
 	       getsockname(listener, (struct sockaddr *)&b, &b_len) == 0 && a_len == b_len &&
 	       a_len <= sizeof(a) && memcmp(&a, &b, a_len) == 0 &&
-	       getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) == 0 && !listens;
+	       getpeername(fd, (struct sockaddr *)&b, &b_len) == 0;
 }
 
 int
@@ -251,13 +251,13 @@ unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void 
 	if (!f)
 		return -errno;
 	while (fgets(line, sizeof(line), f)) {
-		char flags[9], inode[21];
+		char state[3], inode[21];
 		int end = 0;
 
-		/* Num RefCount Protocol Flags Type St Inode Path; only listeners have a flag. */
-		if (sscanf(line, "%*s %*s %*s %8s %*s %*s %20s%n", flags, inode, &end) == 2 &&
-		    line[end] == ' ' && strcmp(flags, "00000000") == 0 &&
-		    strcmp(line + end + 1, name) == 0)
+		/* Num RefCount Protocol Flags Type St Inode Path. St is 01, SS_UNCONNECTED, for a socket that
+		 * listens or is only bound. */
+		if (sscanf(line, "%*s %*s %*s %*s %*s %2s %20s%n", state, inode, &end) == 2 &&
+		    line[end] == ' ' && strcmp(state, "01") != 0 && strcmp(line + end + 1, name) == 0)
 			n += !is_wanted || is_wanted(arg, (ino_t)strtoull(inode, NULL, 10));
 	}
 	if (ferror(f))
