@@ -161,7 +161,7 @@ takes_good_release() {
 	hold_connection
 	retry_until 60 ended "$SPAWNED"
 	rm holding
-	logged 'not ready within 12s'
+	log_has 'not ready within 12s'
 	answer_is old
 	stop_master
 }

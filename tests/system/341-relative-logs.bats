@@ -154,7 +154,8 @@ kill_master() {
 	mkdir releases/{1,2}/log
 	deploy_from releases/1
 	run -1 deploy_from releases/2
-	rm -r releases/2 releases/1/log/*
+	rm -r releases/2
+	retry_until 20 eval 'rm releases/1/log/*' # a rotation may rename a file meanwhile
 	retry_until 20 grep -q 'line [0-9]' releases/1/log/web.log
 	ctl stop web
 	retry_until 20 test -s releases/1/log/master.log
@@ -177,7 +178,7 @@ keeps_logging() {
 	[[ $output == *"$T/$1/web.log"* ]]
 	ctl upgrade
 	retry_until 20 grep -q 'has taken over' "$1/master.log"
-	rm "$1/web.log"
+	retry_until 20 rm "$1/web.log" # it is missing for a moment in each rotation
 	retry_until 20 grep -q 'line [0-9]' "$1/web.log"
 }
 
