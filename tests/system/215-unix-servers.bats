@@ -564,7 +564,8 @@ deploy_release() {
 	mkdir -p "releases/$1"
 	sed "s,\"app.sock\",\"$T/current/app.sock\"," app.py > "releases/$1/app.py"
 	ln -sfn "releases/$1" current
-	printf '%s\n' '[app:web]' 'command = python3 app.py' 'directory = current' 'workers = 2' "${@:2}" > brood.conf
+	printf '%s\n' '[app:web]' "command = ${APP_COMMAND:-python3 app.py}" 'directory = current' \
+		"workers = ${APP_WORKERS:-2}" "${@:2}" > brood.conf
 	ctl deploy
 }
 
@@ -572,10 +573,10 @@ count_release_warnings() {
 	ctl events | grep -c 'app.sock is inside the release' || true
 }
 
-@test "a socket inside a release is known by its real path, and draws one warning" {
+@test "a socket inside a release draws one warning, and keeps its spelling" {
 	run -0 deploy_release 1
 	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
-	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/releases/1/app.sock" ]
+	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/current/app.sock" ]
 	ctl reload
 	ctl upgrade
 	ctl reload
@@ -601,23 +602,51 @@ count_release_warnings() {
 	ctl shutdown
 }
 
-@test "a program may delete its socket by the name that it had in a release that has been pruned" {
+@test "a worker cannot delete a hard-linked socket after the last release has been pruned" {
+	# Unless the command names the socket, the first worker can delete it.
+	APP_COMMAND='python3 app.py app.sock' APP_WORKERS=1
 	deploy_release 1
-	# The first two workers race to bind the socket, and the loser exits 1.
-	first_crashes=$(ctl events | grep -c 'exit 1' || true)
 	# Gunicorn does this when it exits.
-	echo 'os.unlink(s.getsockname())' >> app.py
-	for n in 2 3; do
-		cp -al "releases/$((n - 1))" "releases/$n"
-		rm "releases/$n/app.py"
-		deploy_release "$n"
-		retry_until 60 left_all
-		rm -r "releases/$((n - 1))"
-	done
-	run -0 ctl events
+	printf '%s\n' 'os.unlink(s.getsockname())' "open('$T/unlinked', 'w')" >> app.py
+	cp -al releases/1 releases/2
+	rm releases/2/app.py
+	deploy_release 2
+	retry_until 60 left_all
+	rm -r releases/1
+	worker=$(pids) master=$(json_of .pid status)
+	kill -STOP "$master" # or it would restore the file
+	retry_until 20 grep -q '^State:.T' "/proc/$master/status"
+	kill -TERM "$worker"
+	retry_until 20 ended "$worker"
+	files=$(ls current)
+	kill -CONT "$master"
+	[[ -e unlinked && $files == *app.sock* ]]
 	ctl shutdown
-	[[ $output == *"exit 0"* ]]
-	[ "$(grep -c 'exit 1' <<< "$output")" = "$first_crashes" ]
+}
+
+@test "a release that binds a new socket and never accepts is refused" {
+	APP_COMMAND='python3 app.py app.sock' APP_WORKERS=1
+	deploy_release 1
+	ctl reload
+	# The child keeps the socket that was bound, which has the name of the master's listener.
+	sed -i 's/^s.listen()/os.fork() and s.listen(); signal.pause()/' app.py
+	run -1 deploy_release 2 'ready_timeout = 5s'
+	ln -sfn releases/1 current
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	ctl shutdown
+}
+
+@test "the master does not put a socket back into an old release while its workers leave" {
+	echo "while not os.path.exists('$T/go'): select.select([], [], [], 0.05)" >> app.py
+	APP_COMMAND='python3 app.py app.sock'
+	deploy_release 1 'stop_timeout = 2m'
+	deploy_release 2 'stop_timeout = 2m'
+	rm -f releases/1/app.sock
+	run ! left_all
+	run ! left_all # the master has handled the deletion before this second request
+	touch go
+	[ ! -e releases/1/app.sock ]
+	ctl shutdown
 }
 
 # refuse_hard_linked_release: release 2 binds the socket, and is rolled back. Its worker stays until the file "go" exists.
@@ -651,6 +680,16 @@ refuse_hard_linked_release() {
 	touch go
 	ln -sfn releases/2 current
 	rm releases/2/app.sock
+	retry_until 20 test -S current/app.sock
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	ctl shutdown
+}
+
+@test "the running release gets its socket back after the link has left a refused one" {
+	refuse_hard_linked_release
+	touch go
+	retry_until 60 left_all
+	rm releases/1/app.sock
 	retry_until 20 test -S current/app.sock
 	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
 	ctl shutdown
