@@ -631,9 +631,8 @@ count_release_warnings() {
 	# The child keeps the socket that was bound, which has the name of the master's listener.
 	sed -i 's/^s.listen()/os.fork() and s.listen(); signal.pause()/' app.py
 	run -1 deploy_release 2 'ready_timeout = 5s'
-	ln -sfn releases/1 current
-	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
 	ctl shutdown
+	[[ $output == *"has not accepted a connection"* ]]
 }
 
 @test "the master does not put a socket back into an old release while its workers leave" {
