@@ -5,9 +5,7 @@
 #include "sys_support.h"
 
 #include <netinet/in.h>
-#include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include "lib/linux/arrivals.h"
 #include "lib/linux/unixsock.h"
@@ -92,12 +90,11 @@ END_TEST
 static int
 bind_file(const char *path)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+	const struct unixsock_spec spec = {
+	    .path = path, .type = SOCK_STREAM, .mode = 0600, .uid = (uid_t)-1, .gid = (gid_t)-1};
+	int fd = unixsock_bind(&spec, NULL);
 
-	ck_assert_uint_lt(strlen(path), sizeof(address.sun_path));
-	memcpy(address.sun_path, path, strlen(path));
-	ck_assert_int_eq(bind(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
+	ck_assert_int_ge(fd, 0);
 	return fd;
 }
 
