@@ -635,7 +635,7 @@ count_release_warnings() {
 	[[ $output == *"has not accepted a connection"* ]]
 }
 
-@test "the master does not put a socket back into an old release while its workers leave" {
+@test "the master does not put a socket back into an old release while its workers are shutting down" {
 	echo "while not os.path.exists('$T/go'): select.select([], [], [], 0.05)" >> app.py
 	APP_COMMAND='python3 app.py app.sock'
 	deploy_release 1 'stop_timeout = 2m'
@@ -674,13 +674,17 @@ refuse_hard_linked_release() {
 	ctl shutdown
 }
 
+deleted_socket_returns() {
+	rm current/app.sock
+	retry_until 20 test -S current/app.sock
+	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+}
+
 @test "a refused release gets its socket back while the link still points to it" {
 	refuse_hard_linked_release
 	touch go
 	ln -sfn releases/2 current
-	rm releases/2/app.sock
-	retry_until 20 test -S current/app.sock
-	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	deleted_socket_returns
 	ctl shutdown
 }
 
@@ -688,9 +692,7 @@ refuse_hard_linked_release() {
 	refuse_hard_linked_release
 	touch go
 	retry_until 60 left_all
-	rm releases/1/app.sock
-	retry_until 20 test -S current/app.sock
-	curl -sSf -m 20 --unix-socket current/app.sock http://localhost/
+	deleted_socket_returns
 	ctl shutdown
 }
 
