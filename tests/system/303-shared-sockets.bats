@@ -305,7 +305,8 @@ takes_good_release() {
 }
 
 @test "nor does that of an app with ready = http:, without steering" {
-	start_web thread "$T/web.sock" 'ready = http:/' 'probe = http:/' 'probe_interval = 100ms'
+	# If the paths were the same, the app would count as monitored before its first periodic check.
+	start_web thread "$T/web.sock" 'ready = http:/ready' 'probe = http:/' 'probe_interval = 100ms'
 	retry_until 60 is_monitored
 	ask "/open/$PORT"
 	: > requests
