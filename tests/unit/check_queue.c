@@ -437,50 +437,62 @@ keep_connecting(void *unused)
 	return unused;
 }
 
-/* Opened and closed again and again while clients come: not one of them ends in it. */
+/* Accepts and closes whatever is queued at fds[0..n). Returns the number of connections. */
+static unsigned
+discard_queued(const int *fds, unsigned n)
+{
+	unsigned count = 0;
+	int conn;
+
+	for (unsigned i = 0; i < n; i++) {
+		while ((conn = accept(fds[i], NULL, NULL)) >= 0) {
+			(void)close(conn);
+			count++;
+		}
+	}
+	return count;
+}
+
+#define PLUGS 100
+
+/* Plugs are opened while a client keeps connecting, and none of its connections reaches one.
+ * They stay open until the client stops, as in broodd: the kernel can reset a connection that
+ * arrives while a member closes, even if the program steers it elsewhere. */
 START_TEST(r24_the_plug_is_filled_by_us_alone)
 {
 	const uint16_t all[] = {0, 1};
-	const struct steer_spec serve = {.targets = all, .targets_len = 2, .sockets = 2};
+	struct steer_spec serve = {.targets = all, .targets_len = 2, .sockets = 2};
 	unsigned accepted = 0, fds_before;
-	struct sockaddr_in ours, peer;
 	pthread_t client;
-	int fds[2], conn;
+	int fds[2], plugs[PLUGS][2];
 
 	load_port = open_group("127.0.0.1", 2, fds);
 	must_attach(fds[0], &serve);
 	fds_before = (unsigned)fd_count_open();
 	ck_assert_int_eq(pthread_create(&client, NULL, keep_connecting, NULL), 0);
-	for (int round = 0; round < 100 || answered < 300; round++) {
+	for (unsigned i = 0; i < PLUGS; i++, serve.sockets++) {
+		const unsigned before = accepted;
+		struct sockaddr_in ours, peer;
 		socklen_t len = sizeof(ours);
-		int plug[2];
+		int *plug = plugs[i], conn;
 
+		wait_until((accepted += discard_queued(fds, 2)) >= before + 3);
 		ck_assert_int_eq(queue_plug(fds[0], &serve, plug), 0);
 		ck_assert_int_eq(getsockname(plug[1], (struct sockaddr *)&ours, &len), 0);
-		for (int i = 0; i < 2; i++) {
-			while ((conn = accept(fds[i], NULL, NULL)) >= 0) {
-				(void)close(conn);
-				accepted++;
-			}
-		}
 		ck_assert_uint_eq(queued(plug[0]), 1);
 		conn = accept4(plug[0], (struct sockaddr *)&peer, &len, SOCK_CLOEXEC);
 		ck_assert_int_ge(conn, 0);
 		ck_assert_uint_eq(peer.sin_port, ours.sin_port);
-		ck_assert_uint_eq(peer.sin_addr.s_addr, htonl(STEER_NET | (STEER_RAW + 2)));
+		ck_assert_uint_eq(
+		    peer.sin_addr.s_addr, htonl(STEER_NET | (STEER_RAW + serve.sockets)));
 		(void)close(conn);
-		close_fds(plug, 2);
-		must_attach(fds[0], &serve);
 	}
 	over = true;
+	accepted += discard_queued(fds, 2); /* the last connection needs room in a queue */
 	ck_assert_int_eq(pthread_join(client, NULL), 0);
-	for (int i = 0; i < 2; i++) {
-		while ((conn = accept(fds[i], NULL, NULL)) >= 0) {
-			(void)close(conn);
-			accepted++;
-		}
-	}
-	ck_assert_uint_eq(accepted, answered);
+	wait_until((accepted += discard_queued(fds, 2)) == answered);
+	for (unsigned i = 0; i < PLUGS; i++)
+		close_fds(plugs[i], 2);
 	ck_assert_int_eq(fd_count_open(), (int)fds_before);
 	close_fds(fds, 2);
 }
