@@ -373,7 +373,8 @@ job_runs() {
 	grep -rq plum-kettle "$BROOD_STATE_DIR"
 	app web 'directory = current' > brood.conf
 	run -1 brood apply
-	run -1 grep -r plum-kettle "$BROOD_STATE_DIR"
+	# grep exits with 2 if it loses a race with the rename of the history's temporary file.
+	run ! grep -rq plum-kettle "$BROOD_STATE_DIR"
 	reboot
 	runs web 1
 	brood deploy
