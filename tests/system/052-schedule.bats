@@ -224,3 +224,36 @@ knows_times() {
 	[ "$status" = 78 ]
 	[[ $output == *"schedule = 0 3 * *: the day of the week is missing"* ]]
 }
+
+job_is() {
+	brood status report --json | json_holds ".apps[0].state == \"$1\""
+}
+
+has_event() {
+	[[ $(brood events --json) == *"\"$1\""* ]]
+}
+
+@test "a deploy that fails during a restart leaves a job scheduled, unless it was stopped" {
+	mkdir -p releases/{1,2}
+	ln -s releases/1 current
+	echo "while [ -e $T/hold ]; do sleep 0.1; done" > releases/1/migrate.sh
+	echo 'exit 1' > releases/2/migrate.sh
+	printf '%s\n' '[app:migrate]' 'command = sh migrate.sh' 'directory = current' 'restart = never' \
+		'workers = 1' 'listen = none' \
+		'[app:report]' 'command = true' 'directory = current' 'schedule = @yearly' 'after = migrate' \
+		> brood.conf
+	brood deploy
+	touch hold
+	spawn brood restart
+	retry_until 20 has_event order_waiting
+	ln -sfn releases/2 current
+	brood deploy --no-wait
+	rm hold
+	retry_until 20 has_event deploy_failed
+	retry_until 20 job_is scheduled
+
+	brood stop report
+	run -1 brood deploy
+	job_is resting
+	brood shutdown
+}

@@ -344,6 +344,7 @@ supersede_head(struct app *a)
 		next->requests_len = n;
 		op->requests_len = 0;
 	}
+	retry_on_superseded(a, op);
 	text_format(text, "superseded by %s", op_names[next->kind]);
 	opqueue_end_head(a, true, text);
 }

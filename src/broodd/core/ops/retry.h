@@ -5,7 +5,8 @@
  * A command replaces both the operation and the generation that were being retried, and makes its
  * own attempt at once. So the app first notes what it was retrying. If the command fails in a way
  * that would end the retries, the app returns to that generation, and starts it when its queue is
- * empty. A success or a stop drops the note.
+ * empty. A success or a stop drops the note. A restart that a command interrupts between its stop and
+ * its start leaves the same note.
  */
 #ifndef BROOD_CORE_RETRY_H
 #define BROOD_CORE_RETRY_H
@@ -21,6 +22,9 @@ struct slot;
 
 /* A command is about to be queued or run. If the app is being retried, notes the generation. */
 void retry_note(struct app *a);
+/* op, the head of the queue, is about to yield to the next operation. If it was to start an app that a
+ * restart has stopped, notes the generation. */
+void retry_on_superseded(struct app *a, const struct op *op);
 /* Drops that note, because the app is meant to stop. */
 void retry_forget(struct app *a);
 /* The slot has given up. If it ran the noted release, drops the note, so that a limit such as

@@ -27,15 +27,19 @@
 #define NEVER_S     (-1) /* alarm.due_s of a schedule that has no further time */
 #define CORRECTED_S (3 * 3600) /* a jump this large means that the clock was wrong before */
 
-/* Returns true if a restart has stopped the app and will start it again. */
+/* Returns true if a restart has stopped the app, and either it or a later command will start it again. */
 static bool
 is_restarted(const struct app *a)
 {
 	const struct op *op = a->wanted == APP_REST ? a->ops : NULL;
 
-	return op && (op->kind == OP_RESTART
-	                     ? op_is_running(op)
-	                     : op->phase == PHASE_STOPPED || op->phase == PHASE_RESTARTING);
+	if (!op)
+		return false;
+	if (a->retry.generation)
+		return true;
+	if (op->kind == OP_RESTART)
+		return op_is_running(op);
+	return op->phase == PHASE_STOPPED || op->phase == PHASE_RESTARTING;
 }
 
 /* Returns the schedule that currently applies to the app, or NULL. */
