@@ -15,6 +15,7 @@
 #include "listeners.h"
 #include "liveness.h"
 #include "operator.h"
+#include "overlap.h"
 #include "releases.h"
 #include "sharedsocket.h"
 #include "takeover.h"
@@ -159,6 +160,16 @@ live_with_late_failure(uint64_t seed, struct sim_coverage *cov, FILE *log)
 }
 
 static const char *
+live_with_overlaps(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with deploys that overlap restarts begins");
+	live_through_overlaps(s);
+	return sim_finish(s);
+}
+
+static const char *
 live_with_overwrite(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
 	struct sim *s = sim_new(seed, cov, log);
@@ -241,6 +252,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_overwrite(seed, cov, log);
 	if (!what && seed % 20 == 6)
 		return live_with_shared_socket(seed, cov, log);
+	if (!what && seed % 20 == 7)
+		return live_with_overlaps(seed, cov, log);
 	if (!what && seed % 20 == 9)
 		return live_with_check(seed, cov, log);
 	if (!what && seed % 20 == 12)

@@ -12,6 +12,7 @@
 #include "clients.h"
 #include "deploys.h"
 #include "gate.h"
+#include "intent.h"
 #include "machine.h"
 #include "migrations.h"
 #include "observer.h"
@@ -305,6 +306,7 @@ step(struct sim *s, struct event *ev)
 		check_machine(s, ev);
 		check_migrations(s);
 		check_releases(s, ev);
+		check_intent(s, ev);
 		check_deploy(s);
 	}
 	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {

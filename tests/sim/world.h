@@ -217,6 +217,12 @@ struct deploy_watch {
 	bool is_stuck[APPS_MAX]; /* and the log says that they could not be rolled back */
 };
 
+/* What the operator last wanted of an app (intent.c). Both are false if that is not known. */
+struct intent_watch {
+	bool is_running, is_stopped;
+	bool has_due_run; /* a scheduled run was waiting after the last step */
+};
+
 /* The numbers of an app's releases after the last step; 0 = none. */
 struct app_releases {
 	uint64_t served, previous;
@@ -322,6 +328,7 @@ struct sim {
 	struct release_watch release;
 	struct releases_watch releases;
 	struct deploy_watch deploy;
+	struct intent_watch intents[APPS_MAX];
 	bool rolls_back; /* the operator often does */
 	struct migration_watch migrations[APPS_MAX];
 	request_id failed_start; /* the last start whose server has died; 0 = none (outcomes.c) */
