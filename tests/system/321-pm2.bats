@@ -288,11 +288,8 @@ serves() {
 }
 
 @test "an app's brood object overrides the translation, and survives a reload of the file" {
-	apps 'name: "a", out_file: "a.log"' 'name: "timed", out_file: "timed.log", time: true'
-	run -0 pm2 start apps.json --only timed
-	[[ $output != *log_lines* ]]
-	run -0 pm2 start apps.json --only a
-	[[ $output == *'brood: {log_lines: "raw"}'* ]]
+	apps 'name: "a", out_file: "a.log", brood: {log_lines: "text"}'
+	run -0 pm2 start apps.json
 	mkdir sub && cp idle.sh sub && echo V=1 > sub/a.env
 	apps 'name: "a", args: "bare", cwd: "sub", out_file: "a.log", kill_timeout: 3000,
 		brood: {log_lines: "raw", env_file: "a.env", stop_timeout: "7s", log_keep: 3, log_rotate: "1M", stop_group: false, nice: null}'

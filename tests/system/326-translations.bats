@@ -70,7 +70,7 @@ END
 	echo 'echo hello; exec sleep 1000' > job.sh
 	echo '{"apps": [{"script": "job.sh", "out_file": "/dev/null", "error_file": "err"}]}' > ecosystem.json
 	spawn sh -c 'exec brood run ecosystem.json > said 2>&1'
-	retry_until 30 grep -sq 'job.0 | hello' said
+	retry_until 30 grep -sqx hello said
 	grep -q 'error_file: these lines go only to the file' said
 }
 

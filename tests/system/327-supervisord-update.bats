@@ -282,15 +282,28 @@ plans() {
 	[[ $output == *"ignored: startretries: is ignored"* && $output != *"(also"* ]]
 }
 
-@test "the first start of a program with a log file says how to get bare lines" {
-	program auto && program quiet stdout_logfile=NONE && program bare stdout_logfile=bare.log brood.log_lines=raw
+@test "a program's log file has bare lines, unless it asks for a prefix" {
+	local talk='command=sh -c "echo hello; exec sleep 1000"'
+
+	program bare "$talk" "stdout_logfile=$T/bare.log"
+	program text "$talk" "stdout_logfile=$T/text.log" brood.log_lines=text
 	run -0 brood apply "$F"
-	[[ $output != *log_lines* ]]
-	program a stdout_logfile=a.log && program b stderr_logfile=b.log
-	run -0 brood apply "$F"
-	[ "$(grep -c 'brood.log_lines=raw' <<< "$output")" = 1 ]
-	run -0 brood restart "$F"
-	[[ $output != *log_lines* ]]
+	retry_until 20 grep -qx hello "$T/bare.log"
+	retry_until 20 grep -q 'Z text.0 out hello$' "$T/text.log"
+}
+
+@test "a container prints the output that an event listener would have printed" {
+	local master
+
+	program none 'command=sh -c "echo one; exec sleep 1000"' stdout_logfile=NONE stdout_events_enabled=true
+	program file 'command=sh -c "echo two; exec sleep 1000"' "stdout_logfile=$T/file.log" stdout_events_enabled=true
+	spawn sh -c 'exec brood run "$1" > "$2"' sh "$F" "$T/printed"
+	master=$SPAWNED
+	retry_until 20 grep -qs 'one$' "$T/printed"
+	retry_until 20 grep -qx two "$T/printed"
+	retry_until 20 grep -qx two "$T/file.log"
+	kill "$master"
+	wait "$master"
 }
 
 @test "stop and delete refuse a broken file that may be another release, and name the applied one" {
