@@ -206,7 +206,7 @@ SHAPES = {
                  "sandbox?": {"abi": COUNT, "read": List(TEXT), "write": List(TEXT),
                               "sockets": List(TEXT), "closed": List(TEXT),
                               "ports": maybe(List(COUNT)), "unrestricted": TEXT},
-                 "added?": {"filter": List(TEXT), "preloads": List(TEXT),
+                 "added?": {"filter": List(TEXT), "preloads": List(TEXT), "no_new_privs": BOOL,
                             "paths?": List({"link": TEXT, "target": TEXT})},
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY), "next_release?": TEXT},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),

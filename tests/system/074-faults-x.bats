@@ -140,7 +140,7 @@ fails_with() {
 	need setpriv
 	open_to_all
 	mkdir -m 0777 "$T/dumps"
-	MORE="user = nobody" web_conf --dump "$T/dumps/%s"
+	MORE=$'user = nobody\nno_new_privs = yes' web_conf --dump "$T/dumps/%s"
 	# Groups that the master was started with must not go along.
 	setpriv --groups 0,4,27 broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	MASTER=$!

@@ -87,3 +87,26 @@ starts_without_way_back() {
 	brood rollback
 	[ "$(get /)" = 2 ]
 }
+
+# 0.9.1 left the written "no_new_privs = yes" out of its releases, because that was its default.
+@test "an instance that 0.9.1 saved keeps its previous release, and that release keeps its settings" {
+	local saved=$top_srcdir/tests/records/6e1c3685 ending
+	local here=(sed -e "s|/srv/shop/run|$BROOD_RUN_DIR|; s|/srv/shop|$PWD|g; s/:18441/:$PORT/g")
+
+	"${here[@]}" "$saved/brood.conf" > brood.conf
+	for ending in conf releases history; do
+		"${here[@]}" "$saved/saved.$ending" > "${RELEASES%.*}.$ending"
+	done
+	echo 'exec sleep 601' > releases/1/web.sh
+	echo 'exec sleep 602' > releases/2/web.sh
+	brood start
+	brood history | grep deploy
+	brood rollback
+	for step in true 'brood upgrade' 'brood shutdown && brood start'; do
+		eval "$step"
+		brood restart web
+		pid=$(brood pid web.0)
+		[ "$(readlink "/proc/$pid/cwd")" = "$PWD/releases/1" ]
+		grep -x $'NoNewPrivs:\t1' "/proc/$pid/status"
+	done
+}

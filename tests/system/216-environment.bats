@@ -118,7 +118,7 @@ END
 	section='[app:%s]\ncommand = %s 600\nworkers = 1\nuser = nobody\nlisten = none\nready = delay:50ms\n'
 	for name in capable setuid calls; do
 		# shellcheck disable=SC2059
-		printf "$section" $name "$T/$name"
+		printf "${section}no_new_privs = yes\n" $name "$T/$name"
 	done > "$T/apps"
 	# shellcheck disable=SC2059
 	printf "${section}no_new_privs = no\n" allowed "$T/calls" >> "$T/apps"
@@ -129,6 +129,37 @@ END
 	done
 	log_has 'allowed.*sudo: The'
 	run ! has_event privileges_denied allowed
+}
+
+@test "by default, a job can run a setgid program, and only a filter without privileges sets no_new_privs" {
+	need_facility users
+	open_to_all
+	install -d -m 730 -g 4242 "$T/spool"
+	install -m 2755 -g 4242 "$(command -v touch)" "$T/enqueue"
+	setpriv --reuid=nobody --regid=65534 --clear-groups "$T/enqueue" "$T/spool/alone" ||
+		skip "setgid programs have no effect here"
+	write_conf <<- END
+		[app:job]
+		command = $T/enqueue $T/spool/job
+		user = nobody
+		schedule = @yearly
+		[app:web]
+		command = sleep 600
+		release = $T/enqueue $T/spool/release
+		user = nobody
+		workers = 1
+		ready = delay:50ms
+	END
+	start_master
+	ctl run-now job
+	retry_until 20 test -e "$T/spool/job"
+	[ -e "$T/spool/release" ]
+	ctl describe web --json > described
+	if has_facility namespaces || json_holds '[.. | .added? | objects][0].filter == []' < described; then
+		grep -x $'NoNewPrivs:\t0' "/proc/$(ctl pid web.0)/status"
+	else
+		grep -x $'NoNewPrivs:\t1' "/proc/$(ctl pid web.0)/status"
+	fi
 }
 
 is_replaced() {

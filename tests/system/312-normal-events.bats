@@ -131,7 +131,7 @@ has_event() {
 
 @test "a job is running, describe names no_new_privs, and stop names a leftover process" {
 	conf "${JOB[@]}" "command = perl -e 'fork and open(F, q(>&=9)) and syswrite(F, chr 10); sleep'" \
-		'stop_group = no' '[app:job]' 'command = sleep 1000' 'schedule = @yearly'
+		'stop_group = no' 'no_new_privs = yes' '[app:job]' 'command = sleep 1000' 'schedule = @yearly'
 	start_master
 	ctl run-now job
 	ctl ls | grep -E '^job +running '

@@ -152,6 +152,24 @@ assert_same_choices(const struct conf_app *a, const struct conf_app *b, const ch
 #undef ASSERT_SAME
 }
 
+static void
+assert_same_identity(const struct conf_app *a, const struct conf_app *b, bool is_same)
+{
+	struct str one = {0}, other = {0};
+
+	conf_add_identity(a, &one);
+	conf_add_identity(b, &other);
+	ck_assert_int_eq(strcmp(one.data, other.data) == 0, is_same);
+	str_free(&one);
+	str_free(&other);
+}
+
+static const char *
+find_default(const char *key)
+{
+	return schema[schema_find(SECTION_APP, key)].def;
+}
+
 /* Returns false if the setting is not valid for the app that `head` begins. */
 static bool
 check_setting(const char *head, const char *key, const char *value)
@@ -169,6 +187,10 @@ check_setting(const char *head, const char *key, const char *value)
 		if (conf_app_diff(first->apps[0], again->apps[0], &keys) > 0)
 			ck_abort_msg("%s differs after\n%s", keys.data, text.data);
 		assert_same_choices(first->apps[0], again->apps[0], text.data);
+		assert_same_identity(first->apps[0], again->apps[0], true);
+		if (find_default(key))
+			ck_assert_msg(app_has_key(again->apps[0], key), "%s is lost from\n%s", key,
+			    text.data);
 		conf_unref(again);
 	}
 	conf_unref(first);
@@ -238,6 +260,82 @@ static const char *const heads[] = {"command = app", "command = app\ncompat = pm
 START_TEST(every_setting_prints_back_whatever_sets_its_default)
 {
 	check_every_setting(heads[_i]);
+}
+END_TEST
+
+static bool
+is_any_app(const void *arg, const char *app)
+{
+	(void)arg;
+	(void)app;
+	return true;
+}
+
+static struct conf *
+load_with_old_defaults(const char *text)
+{
+	const struct conf_source source = {
+	    .path = "old", .label = "old", .printed = text, .has_old_defaults = is_any_app};
+	struct conf_errors errs = {0};
+	struct conf *c = NULL;
+
+	ck_assert_int_eq(conf_load(&source, &c, &errs), 0);
+	return c;
+}
+
+START_TEST(what_an_old_master_left_out_keeps_its_old_default)
+{
+	static const char text[] = "[app:web]\ncommand = a\nworkers = 2\nlog_line_max = 1M\n";
+	struct conf *c = load_with_old_defaults(text);
+	struct str printed = {0};
+
+	for (int round = 0; round < 2; round++) {
+		const struct conf_app *app = c->apps[0];
+
+		ck_assert(app->no_new_privs == TRI_YES && app->handover == HANDOVER_BESIDE);
+		ck_assert_uint_eq(app->message_max, 64 << 10);
+		ck_assert_uint_eq(app->log_line_max, 1 << 20);
+		str_reset(&printed);
+		conf_print(c, false, true, &printed);
+		conf_unref(c);
+		c = load_with_old_defaults(printed.data);
+	}
+	ck_assert_str_eq(printed.data, text);
+	str_free(&printed);
+	conf_unref(c);
+}
+END_TEST
+
+/* What 0.9.1 has stored, the file that is read after the upgrade, and the keys that differ. */
+static const struct {
+	const char *stored, *file, *differing;
+} upgrades[] = {
+    {"command = app\nworkers = 2", "command = app\nworkers = 2", ""},
+    {"command = app\nworkers = 2", "command = app\nworkers = 2\nno_new_privs = yes", ""},
+    {"command = postgres\nworkers = 1\nhandover = after", "command = postgres", ""},
+    {"command = node a\nmode = single\nworkers = 1\nhandover = after",
+        "command = node a\nmode = single", ""},
+    {"command = app\nworkers = 2", "command = app\nworkers = 2\nmessage_max = 16M", "message_max"},
+    {"command = app\nworkers = 2\nno_new_privs = no", "command = app\nworkers = 2", "no_new_privs"},
+};
+
+START_TEST(a_changed_default_is_no_change_of_the_app)
+{
+	struct str text = {0}, keys = {0};
+	struct conf *stored, *file;
+
+	str_addf(&text, "[app:web]\n%s\n", upgrades[_i].stored);
+	stored = load_with_old_defaults(text.data);
+	str_reset(&text);
+	str_addf(&text, "[app:web]\n%s\n", upgrades[_i].file);
+	file = must_load(text.data);
+	(void)conf_app_diff(stored->apps[0], file->apps[0], &keys);
+	ck_assert_str_eq(str_text(&keys), upgrades[_i].differing);
+	assert_same_identity(stored->apps[0], file->apps[0], keys.len == 0);
+	str_free(&text);
+	str_free(&keys);
+	conf_unref(stored);
+	conf_unref(file);
 }
 END_TEST
 
@@ -585,6 +683,7 @@ main(void)
 {
 	const TTest *const tests[] = {what_needs_a_steered_address_prints_back,
 	    every_setting_of_a_known_server_prints_back,
+	    what_an_old_master_left_out_keeps_its_old_default,
 	    any_mixture_of_keys_prints_back, values_of_any_bytes_arrive_and_print_back,
 	    secrets_are_not_shown, the_sample_loads_also_with_every_key_turned_on,
 	    every_default_is_written_as_it_prints, the_list_of_keys_has_six_columns,
@@ -599,6 +698,8 @@ main(void)
 	tcase_add_loop_test(t, every_key_prints_back, 0, (int)LINES);
 	tcase_add_loop_test(t, every_setting_prints_back_whatever_sets_its_default, 0,
 	    sizeof(heads) / sizeof(*heads));
+	tcase_add_loop_test(
+	    t, a_changed_default_is_no_change_of_the_app, 0, sizeof(upgrades) / sizeof(*upgrades));
 	for (size_t i = 0; i < sizeof(tests) / sizeof(tests[0]); i++)
 		tcase_add_test(t, tests[i]);
 	tcase_set_timeout(t, 300);

@@ -391,7 +391,7 @@ static const struct {
     {"ExecStart=/bin/x\nCPUQuota=50%\nTasksMax=9\nLimitNPROC=9\nIOSchedulingClass=idle",
         "max_cpu = 50%\nnote TasksMax\nnote LimitNPROC\nnote IOSchedulingClass"},
     {"ExecStart=/bin/x\nPrivateTmp=true\nProtectSystem=full\nNoNewPrivileges=true",
-        "sandbox = try\nnote ProtectSystem\nnote PrivateTmp\n!no_new_privs = no"},
+        "sandbox = try\nnote ProtectSystem\nnote PrivateTmp\nno_new_privs = yes"},
     {"ExecStart=/bin/x\nCPUQuota=half", "note CPUQuota\n!max_cpu"},
     {"ExecStart=/bin/x\nWorkingDirectory=/srv/x\nProtectHome=yes",
         "sandbox_write = /srv/x\nnote ProtectHome\n!no_new_privs = no"},

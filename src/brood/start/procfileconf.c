@@ -92,9 +92,6 @@ add_keys(
 	r = add_path(CONF_TEMPLATE_FILE, cwd, file, false, out, f);
 	if (r == 0 && !cli_has_setting(cli, "directory="))
 		r = add_path("directory", cwd, file, true, out, f);
-	/* Other users need no_new_privs to intercept bind(). */
-	if (geteuid() == 0 && !cli_has_setting(cli, "no_new_privs="))
-		conf_text_add_key(out, "no_new_privs", "no");
 	for (size_t i = 0; r == 0 && i < cli->env_files.len; i++)
 		r = add_path("dotenv", cwd, cli->env_files.items[i], false, out, f);
 	for (size_t i = 0; r == 0 && i < cli->counts.len; i++)

@@ -25,6 +25,8 @@
 #include "broodd/launch/environment.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/extras.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
@@ -103,7 +105,8 @@ check_loaded(const struct launch *la, const char *path, const struct elf *elf, s
 		    "%s uses a different C library (%s), so take = bind cannot work; use take = "
 		    "fds",
 		    path, elf->loader);
-	if (has_capabilities(la, path) || (!la->app->no_new_privs && is_setid(la, path)))
+	if (has_capabilities(la, path) ||
+	    (is_setid(la, path) && !launch_has_no_new_privs(la, true)))
 		return err_set(e, -EPERM,
 		    "%s is setuid, setgid or has file capabilities, so take = bind cannot work; "
 		    "remove them (the master opens the port)",
@@ -166,7 +169,7 @@ binder_warn_of_privileges(struct loop *l, const struct launch *la)
 	char *path = NULL;
 	struct elf elf;
 
-	if (!la->app->no_new_privs || find_binary(la, &path, &elf) != 1)
+	if (!launch_has_no_new_privs(la, true) || find_binary(la, &path, &elf) != 1)
 		return;
 	if (has_capabilities(la, path))
 		tell(l, LOG_LEVEL_WARN, "privileges_denied", &who,

@@ -53,9 +53,10 @@ save_kept(const struct generation *g)
 	json_t *o;
 
 	conf_print_app(g->conf, false, true, &text);
-	o = json_pack("{s:o, s:o, s:o*, s:o}", "name", fields_text(conf->path), "text",
+	o = json_pack("{s:o, s:o, s:o*, s:o, s:o}", "name", fields_text(conf->path), "text",
 	    str_failed(&text) ? NULL : fields_text(text.data), "source", fields_text(conf->source),
-	    "release", release_save(launch_get_release(g->launch)));
+	    "old_defaults", record_list_old_defaults(&g->conf, 1), "release",
+	    release_save(launch_get_release(g->launch)));
 	str_free(&text);
 	return o;
 }

@@ -112,6 +112,34 @@ load_envs(const json_t *envs, struct conf *conf)
 	return r;
 }
 
+/* brood 0.9.1 wrote no such list, so all of its apps have the old defaults. */
+static bool
+has_old_defaults(const void *list, const char *app)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *name = json_string_value(json_array_get(list, i));
+
+		if (name && strcmp(name, app) == 0)
+			return true;
+	}
+	return !list;
+}
+
+json_t *
+record_list_old_defaults(const struct conf_app *const *apps, size_t len)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < len; i++) {
+		if (apps[i]->has_old_defaults &&
+		    json_array_append_new(names, fields_text(apps[i]->name)) < 0) {
+			json_decref(names);
+			return NULL;
+		}
+	}
+	return names;
+}
+
 int
 record_parse_conf(const json_t *o, struct conf **ret, struct err *e)
 {
@@ -120,8 +148,12 @@ record_parse_conf(const json_t *o, struct conf **ret, struct err *e)
 	const char *name = json_string_value(json_object_get(o, "name"));
 	struct conf_errors errs = {0};
 	char *no_environ[] = {NULL};
-	const struct conf_source source = {
-	    .path = name, .printed = text, .label = name, .environ = no_environ};
+	const struct conf_source source = {.path = name,
+	    .printed = text,
+	    .has_old_defaults = has_old_defaults,
+	    .old_defaults_arg = json_object_get(o, "old_defaults"),
+	    .label = name,
+	    .environ = no_environ};
 	int r;
 
 	if (!text || !name)
@@ -543,8 +575,10 @@ write_conf(struct writer *w, const struct conf *conf)
 	struct conf without_apps = *conf;
 	struct str text = {0};
 
-	write_open_object(w, json_pack("{s:o, s:o*}", "name", fields_text(conf->path), "source",
-	                         fields_text(conf->source)));
+	write_open_object(w, json_pack("{s:o, s:o*, s:o}", "name", fields_text(conf->path), "source",
+	                         fields_text(conf->source), "old_defaults",
+	                         record_list_old_defaults((const struct conf_app *const *)conf->apps,
+	                             conf->apps_len)));
 	json_write_key(&w->text, "text");
 	str_add_char(&w->text, '"');
 	without_apps.apps_len = 0;

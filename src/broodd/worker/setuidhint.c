@@ -54,6 +54,6 @@ setuidhint_watch(struct proc *p, const struct launch *la)
 	gid_t gid;
 
 	(void)launch_user(la, &uid, &gid);
-	if (p->output && launch_conf(la)->no_new_privs && uid != 0)
+	if (p->output && uid != 0 && launch_has_no_new_privs(la, true))
 		output_source_tap(p->output, on_line, p);
 }

@@ -154,7 +154,7 @@ extern const struct key_type type_argv, type_workers, type_listen, type_offer, t
     type_rate, type_log, type_log_err, type_rotation, type_affinity, type_env_file, type_dotenv,
     type_include, type_probe,
     type_patterns, type_times, type_names;
-extern const struct key_type type_sandbox, type_paths, type_ports, type_percent;
+extern const struct key_type type_tristate, type_sandbox, type_paths, type_ports, type_percent;
 /* "FILE:LINE:COL: key = value: text". Always returns -EINVAL. */
 int value_error(const struct value *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* For a field that points to one allocation. Sets it to NULL. */
@@ -241,14 +241,26 @@ void template_set_ports(struct load *l);
 /* mode.c */
 /* Returns true if the app's section sets the key. */
 bool app_has_key(const struct conf_app *app, const char *key);
-/* Returns true if the mode changes the default of the key. */
-bool mode_implies(enum conf_mode mode, const char *key);
+/* Returns the default that the mode gives the key, or NULL if it does not change that. */
+const char *mode_find_implied(enum conf_mode mode, const char *key);
 /* Finds the app's mode, and sets the keys that it implies. s->server must be known. */
 void mode_set_defaults(struct load *l, const struct raw_section *s);
 /* Appends a comment line for each key that the mode has set. */
 void mode_add_implied(const struct conf_app *app, struct str *out);
 /* Sets one_worker and copies_chosen, once the number of workers is final. */
 void mode_note_choices(const struct load *l, struct conf_app *app);
+
+/* olddefaults.c */
+/* Returns the default of a key for this app, which may be an old one, or NULL if there is none. */
+const char *olddefaults_get(const struct conf_app *app, const struct key *key);
+/* Gives the keys that are not written their old defaults. */
+void olddefaults_set(struct load *l, struct conf_app *app);
+/* Returns true if the key's default has changed from this value. */
+bool olddefaults_is_old(const struct key *key, const char *value);
+/* Returns true if the key's default has changed, and the user did not choose the app's value. Comparisons skip such a
+ * key. Otherwise the first deploy after an upgrade would restart a database, and use up the previous release. */
+bool olddefaults_is_left_to_brood(
+    const struct conf_app *app, const struct key *key, const char *value);
 
 /* parse.c: struct raw becomes load->conf. */
 void parse_raw(struct load *l);

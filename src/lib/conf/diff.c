@@ -30,11 +30,33 @@ same_key(const struct key *key, const struct conf_app *a, const struct conf_app 
 
 	key->type->print(key, a, &one);
 	key->type->print(key, b, &other);
-	same = !str_failed(&one) && !str_failed(&other) &&
-	       strcmp(str_text(&one), str_text(&other)) == 0;
+	same = strcmp(str_text(&one), str_text(&other)) == 0;
+	if (!same && a->has_old_defaults != b->has_old_defaults)
+		same = olddefaults_is_left_to_brood(a, key, str_text(&one)) &&
+		       olddefaults_is_left_to_brood(b, key, str_text(&other));
+	same = same && !str_failed(&one) && !str_failed(&other);
 	str_free(&one);
 	str_free(&other);
 	return same;
+}
+
+void
+conf_add_identity(const struct conf_app *app, struct str *out)
+{
+	struct str value = {0};
+
+	for (const struct key *key = schema; key < schema + schema_len; key++) {
+		if (key->section != SECTION_APP)
+			continue;
+		str_reset(&value);
+		key->type->print(key, app, &value);
+		/* In what 0.9.1 has stored, an old default looks the same whether it was written or not. */
+		if (!olddefaults_is_old(key, str_text(&value)) &&
+		    !olddefaults_is_left_to_brood(app, key, str_text(&value)))
+			str_addf(out, "%s=%s\n", key->name, str_text(&value));
+		out->failed |= str_failed(&value);
+	}
+	str_free(&value);
 }
 
 size_t

@@ -28,6 +28,7 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/logpath.c \
 	src/lib/conf/logpath.h \
 	src/lib/conf/mode.c \
+	src/lib/conf/olddefaults.c \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \
 	src/lib/conf/reader.c \

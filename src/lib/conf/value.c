@@ -133,19 +133,41 @@ parse_path(const struct value *v)
 	return parse_text(v);
 }
 
-static int
-parse_bool(const struct value *v)
+/* Returns false if the text is no word for yes or no. */
+static bool
+read_bool(const char *text, bool *ret)
 {
 	static const char *const yes[] = {"yes", "true", "on"}, *const no[] = {
 	                                                            "no", "false", "off"};
 
 	for (size_t i = 0; i < 3; i++) {
-		if (strcasecmp(v->text, yes[i]) == 0 || strcasecmp(v->text, no[i]) == 0) {
-			*(bool *)field(v) = strcasecmp(v->text, yes[i]) == 0;
-			return 0;
+		if (strcasecmp(text, yes[i]) == 0 || strcasecmp(text, no[i]) == 0) {
+			*ret = strcasecmp(text, yes[i]) == 0;
+			return true;
 		}
 	}
-	return value_error(v, "expected yes or no");
+	return false;
+}
+
+static int
+parse_bool(const struct value *v)
+{
+	return read_bool(v->text, field(v)) ? 0 : value_error(v, "expected yes or no");
+}
+
+static int
+parse_tristate(const struct value *v)
+{
+	enum conf_tristate *state = field(v);
+	bool is_on;
+
+	if (strcasecmp(v->text, "auto") == 0)
+		*state = TRI_AUTO;
+	else if (read_bool(v->text, &is_on))
+		*state = is_on ? TRI_YES : TRI_NO;
+	else
+		return value_error(v, "expected yes, no or auto");
+	return 0;
 }
 
 static void
@@ -478,6 +500,7 @@ const struct key_type type_text = {"text", parse_text, print_text, free_pointer}
 const struct key_type type_name = {"name", parse_name, print_text, free_pointer};
 const struct key_type type_path = {"path", parse_path, print_text, free_pointer};
 const struct key_type type_bool = {"bool", parse_bool, print_bool, NULL};
+const struct key_type type_tristate = {"choice", parse_tristate, print_choice, NULL};
 const struct key_type type_count = {"number", parse_count, print_count, NULL};
 const struct key_type type_integer = {"integer", parse_integer, print_integer, NULL};
 const struct key_type type_duration = {"duration", parse_duration, print_duration, NULL};

@@ -1,0 +1,75 @@
+/*
+ * olddefaults: the defaults that have changed since brood 0.9.1.
+ *
+ * Its snapshots and release files leave out every value that equals the default, even one that the user wrote. So an
+ * app that comes from those keeps the old defaults, until its configuration is read again.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/conf/confparts.h"
+
+static const struct {
+	const char *key, *value;
+} old_defaults[] = {
+    {"handover", "beside"},
+    {"inherit_env", "no"},
+    {"log_line_max", "16K"},
+    {"message_max", "64K"},
+    {"no_new_privs", "yes"},
+    {"node_primary", "no"},
+};
+
+/* Returns NULL if the default has not changed. */
+static const char *
+find_old_default(const struct key *key)
+{
+	if (key->section != SECTION_APP)
+		return NULL;
+	for (size_t i = 0; i < sizeof(old_defaults) / sizeof(*old_defaults); i++)
+		if (strcmp(old_defaults[i].key, key->name) == 0)
+			return old_defaults[i].value;
+	return NULL;
+}
+
+const char *
+olddefaults_get(const struct conf_app *app, const struct key *key)
+{
+	const char *old = app->has_old_defaults ? find_old_default(key) : NULL;
+
+	return old ? old : key->def;
+}
+
+void
+olddefaults_set(struct load *l, struct conf_app *app)
+{
+	for (const struct key *key = schema; key < schema + schema_len; key++) {
+		const struct value v = {
+		    .load = l, .key = key, .text = find_old_default(key), .base = app};
+
+		if (v.text && !app_has_key(app, key->name))
+			l->no_memory |= key->type->parse(&v) == -ENOMEM;
+	}
+}
+
+bool
+olddefaults_is_old(const struct key *key, const char *value)
+{
+	const char *old = find_old_default(key);
+
+	return old && strcmp(old, value) == 0;
+}
+
+bool
+olddefaults_is_left_to_brood(const struct conf_app *app, const struct key *key, const char *value)
+{
+	const char *implied;
+
+	if (!find_old_default(key))
+		return false;
+	if (!app_has_key(app, key->name))
+		return true;
+	/* Printed text spells out what the mode implies, so such a key only seems to be written. */
+	implied = mode_find_implied(app->mode, key->name);
+	return implied && strcmp(implied, value) == 0;
+}
