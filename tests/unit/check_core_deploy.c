@@ -210,6 +210,82 @@ START_TEST(stops_that_wait_for_each_other_still_end)
 }
 END_TEST
 
+static char *store_argv[] = {(char *)"store", NULL}, *other_argv[] = {(char *)"other", NULL};
+
+/* Configures one app, and removes the other. */
+static void
+configure_only(struct conf_app *app, int cookie, request_id request)
+{
+	const struct core_target target = {.conf = app, .launch = &cookies[cookie], .workers = 1};
+	struct event ev = {.kind = EVENT_CONFIGURE, .request = request};
+
+	ev.configure.targets = &target;
+	ev.configure.len = 1;
+	take(&ev);
+}
+
+/* Runs api, and begins a deploy that replaces it with web. */
+static void
+rename_app(enum conf_handover before, enum conf_handover after, char **argv)
+{
+	api.handover = before;
+	api.argv = store_argv;
+	web.handover = after;
+	web.argv = argv;
+	configure_only(&api, 0, 0);
+	spawn_all();
+	gets_ready(1, READY_BY_CHANNEL);
+	configure_only(&web, 1, 7);
+}
+
+static const struct {
+	enum conf_handover before, after;
+	char **argv;
+	bool overlaps;
+} renames[] = {
+    {HANDOVER_AFTER, HANDOVER_AFTER, store_argv, false},
+    {HANDOVER_AFTER, HANDOVER_AFTER, other_argv, false},
+    {HANDOVER_AFTER, HANDOVER_BESIDE, store_argv, false},
+    {HANDOVER_AFTER, HANDOVER_BESIDE, other_argv, true},
+    {HANDOVER_BESIDE, HANDOVER_BESIDE, store_argv, true},
+};
+
+START_TEST(a_renamed_app_overlaps_itself_only_if_it_may_run_twice)
+{
+	rename_app(renames[_i].before, renames[_i].after, renames[_i].argv);
+	ck_assert_uint_eq(spawn_all(), renames[_i].overlaps);
+	if (renames[_i].overlaps)
+		return;
+	exited(1, 0, 0);
+	ck_assert_uint_eq(spawn_all(), 1);
+	gets_ready(2, READY_BY_CHANNEL);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+	ck_assert_ptr_null(core_find_app(core, "api"));
+}
+END_TEST
+
+/* The deploy is interrupted through the old name, through the new one, or by a rollback. */
+START_TEST(the_old_name_comes_back_after_the_new_one_has_exited)
+{
+	const char *names[] = {_i == 0 ? api.name : web.name};
+
+	rename_app(HANDOVER_AFTER, HANDOVER_AFTER, store_argv);
+	exited(1, 0, 0);
+	ck_assert_uint_eq(spawn_all(), 1);
+	if (_i == 2)
+		take(&(struct event){.kind = EVENT_ROLLBACK, .request = 8});
+	else
+		take(&(struct event){.kind = EVENT_STOP, .request = 8, .stop = {names, 1}});
+	ck_assert_uint_eq(spawn_all(), 0);
+	exited(2, 0, 0);
+	ck_assert_int_eq(core_find_app(core, "api")->wanted, _i == 0 ? APP_REST : APP_RUN);
+	if (_i == 0)
+		return;
+	ck_assert_uint_eq(spawn_all(), 1);
+	ck_assert_uint_eq(serving("api", 0), 3);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
@@ -221,6 +297,9 @@ add_tests(TCase *t)
 	tcase_add_test(t, a_second_deploy_waits_for_the_first);
 	tcase_add_test(t, stopping_a_planned_app_fails_the_deploy);
 	tcase_add_test(t, stops_that_wait_for_each_other_still_end);
+	tcase_add_loop_test(t, a_renamed_app_overlaps_itself_only_if_it_may_run_twice, 0,
+	    sizeof(renames) / sizeof(*renames));
+	tcase_add_loop_test(t, the_old_name_comes_back_after_the_new_one_has_exited, 0, 3);
 }
 
 int

@@ -5,6 +5,7 @@
  */
 #include "broodd/core/deploy/deployorder.h"
 
+#include "lib/util/words.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/ops/migration.h"
@@ -32,6 +33,59 @@ follows(const struct app *a, const struct app *first)
 		return first->ops->step.role != ROLE_LAST &&
 		       generation_comes_after(first->ops->step.from, a);
 	return generation_comes_after(target_of(a), first);
+}
+
+/* --- renamed apps --------------------------------------------------------------------------- */
+
+/* Returns true if the added app may be the removed one under a new name. */
+static bool
+may_be_renamed(const struct app *removed, const struct app *added)
+{
+	const struct conf_app *before = removed->generation->conf, *now = added->generation->conf;
+
+	if (before->handover == HANDOVER_AFTER && now->handover == HANDOVER_AFTER)
+		return true;
+	return words_are_equal(before->argv, now->argv);
+}
+
+bool
+step_must_yield(const struct app *a, const struct app *added)
+{
+	const struct op *op = a->ops;
+
+	if (op->kind != OP_REMOVE || !added->ops->step.adds || !may_be_renamed(a, added))
+		return false;
+	if (op_is_running(op))
+		return true;
+	/* If the deploy failed, an app that is stopped or finished would be started by mistake. */
+	if (a->wanted != APP_RUN || app_has_ended(a) || schedule_is_set(a->generation))
+		return false;
+	return appkind_needs_vacancy(a, a->generation);
+}
+
+static bool
+has_predecessor(const struct app *added)
+{
+	FOREACH_PLANNED (added->core, a)
+		if (step_must_yield(a, added))
+			return true;
+	return false;
+}
+
+struct app *
+step_find_successor(const struct app *a)
+{
+	if (a->ops->kind != OP_REMOVE || !op_is_running(a->ops))
+		return NULL;
+	for (struct app *added = a->core->apps; added; added = added->next) {
+		const struct op *op = step_of(added);
+		bool is_started = op && op->step.adds && op_is_running(op);
+		bool is_stopping = added->doomed != 0 && app_lives(added);
+
+		if ((is_started || is_stopping) && may_be_renamed(a, added))
+			return added;
+	}
+	return NULL;
 }
 
 /* --- roles ---------------------------------------------------------------------------------- */
@@ -97,7 +151,9 @@ own_role(const struct app *a)
 	}
 	/* If the old workers have to stop first, the release cannot be tried beside them. So that
 	 * app is replaced last, when the others have proved themselves. */
-	return serves && appkind_needs_vacancy(a, g) ? ROLE_LAST : ROLE_APP;
+	if (serves && appkind_needs_vacancy(a, g))
+		return ROLE_LAST;
+	return has_predecessor(a) ? ROLE_LAST : ROLE_APP;
 }
 
 /* Moves the steps that a depends on into its own phase, or an earlier one. Returns true if there were any. */

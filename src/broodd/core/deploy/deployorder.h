@@ -28,4 +28,10 @@ bool step_has_proved_first(struct app *a);
 /* Returns true if the steps that come before this one (key `after`) are far enough for it to begin. */
 bool step_may_begin(const struct app *a);
 
+/* Returns true if the deploy removes a, and its workers must exit before those of `added` start. That is so if a never
+ * runs two copies, and `added` may be the same app under a new name. Both apps must have a step. */
+bool step_must_yield(const struct app *a, const struct app *added);
+/* If a's step has stopped it for an added app, returns that app while it may have a worker. Otherwise returns NULL. */
+struct app *step_find_successor(const struct app *a);
+
 #endif
