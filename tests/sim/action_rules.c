@@ -141,6 +141,14 @@ is_single(const struct launch *l)
 	return l->conf.one_worker && !l->conf.schedule.text;
 }
 
+/* Returns true if the running deploy adds one of the apps and removes the other. */
+static bool
+is_renamed(const struct app *from, const struct app *to)
+{
+	return step_of(from) && from->ops->kind == OP_REMOVE && from->ops->step.was_running &&
+	       step_of(to) && to->ops->step.adds;
+}
+
 /* A process that survives SIGKILL is the only exception. */
 void
 judge_single(struct sim *s, const struct action *a, const struct launch *l)
@@ -151,6 +159,10 @@ judge_single(struct sim *s, const struct action *a, const struct launch *l)
 		if (w && !w->drain.written_off && strcmp(p->app, a->app) == 0 &&
 		    (is_single(l) || is_single(p->launch)))
 			wrong(s, "two copies run of a program that has mode = single");
+		if (w && !w->drain.written_off && w->generation == w->app->generation &&
+		    is_single(l) && is_single(p->launch) &&
+		    is_renamed(w->app, core_find_app(s->core, a->app)))
+			wrong(s, "a single program runs under its old and its new name at once");
 	}
 }
 
