@@ -9,8 +9,11 @@
 #include <signal.h>
 #include <sys/inotify.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <time.h>
 
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -24,6 +27,18 @@ static pid_t writer;
 static int feed;
 static const char *log_path;
 static struct rotation rotation; /* of the next writer; each test has a process of its own */
+static volatile time_t *clock_offset_s; /* shared with the writer; NULL: the real time */
+
+/* Replaces the C library's function. */
+int
+clock_gettime(clockid_t id, struct timespec *ret)
+{
+	int r = (int)syscall(SYS_clock_gettime, id, ret);
+
+	if (id == CLOCK_REALTIME && clock_offset_s)
+		ret->tv_sec += *clock_offset_s;
+	return r;
+}
 
 static void
 start_writer_at(const char *name, rlim_t size_limit)
@@ -85,6 +100,15 @@ writer_state(void)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)writer);
 	return strrchr(read_file(path), ')')[2];
+}
+
+static bool
+writer_has_child(void)
+{
+	char path[64];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)writer, (int)writer);
+	return *read_file(path) != '\0';
 }
 
 /* Returns when the writer has taken everything and has come to rest. */
@@ -323,6 +347,116 @@ START_TEST(a_file_of_yesterday_is_put_aside)
 }
 END_TEST
 
+static void
+say_at(time_t days, const char *text)
+{
+	*clock_offset_s = days * 24 * 3600;
+	say(text);
+	settle();
+}
+
+START_TEST(daily_rotation_survives_a_clock_that_jumps_ahead_and_back)
+{
+	clock_offset_s = mmap(NULL, sizeof(*clock_offset_s), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	rotation = (struct rotation){.period = ROTATION_DAILY, .keep = 9};
+	start_writer(RLIM_INFINITY);
+	say_at(0, "today\n");
+	say_at(400, "next year\n");
+	say_at(0, "today again\n");
+	say_at(2, "soon\n");
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_str_eq(read_file(in_dir("web.log")), "soon\n");
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("web.log.1")), "today again\n"));
+}
+END_TEST
+
+/* _i: 1 = the next line rotates the file. */
+START_TEST(torn_line_of_an_earlier_writer_is_ended)
+{
+	const struct timespec before[2] = {{.tv_sec = 1000000000}, {.tv_sec = 1000000000}};
+
+	rotation = (struct rotation){.period = _i ? ROTATION_DAILY : ROTATION_NO_PERIOD, .keep = 1};
+	write_file(in_dir("web.log"), "one\ntw", 0640);
+	ck_assert_int_eq(utimensat(AT_FDCWD, in_dir("web.log"), before, 0), 0);
+	start_writer(RLIM_INFINITY);
+	say("three\n");
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_str_eq(read_file(log_path), _i ? "three\n" : "one\ntw\nthree\n");
+	if (_i)
+		ck_assert_str_eq(read_file(in_dir("web.log.1")), "one\ntw\n");
+}
+END_TEST
+
+/* Puts a gzip into PATH that creates the file "started", and then waits for the file "go". */
+static void
+use_slow_gzip(void)
+{
+	char text[2 * PATH_MAX];
+
+	(void)snprintf(text, sizeof(text),
+	    "#!/bin/sh\nPATH='%s'\ncat > input; echo >> started\n"
+	    "until [ -e go ]; do sleep 0.02; done\nexec gzip -c < input\n",
+	    getenv("PATH"));
+	write_file(in_dir("gzip"), text, 0700);
+	ck_assert_int_eq(setenv("PATH", test_dir, 1), 0);
+}
+
+START_TEST(files_that_rotate_while_gzip_is_busy_are_compressed_later)
+{
+	use_slow_gzip();
+	rotation = (struct rotation){.bytes = 100000, .keep = 9, .compress = true};
+	start_writer(RLIM_INFINITY);
+	for (unsigned i = 0; i < 3; i++)
+		say_lines(i * 1000);
+	say("one more\n");
+	settle();
+	ck_assert(is_there("web.log.1") && is_there("web.log.2") && is_there("web.log.3"));
+	write_file(in_dir("go"), "", 0600);
+	wait_until(!is_there("web.log.1") && !is_there("web.log.2") && !is_there("web.log.3"));
+	ck_assert(is_there("web.log.1.gz") && is_there("web.log.2.gz") && is_there("web.log.3.gz"));
+	ck_assert_int_eq(end_writer(), 0);
+}
+END_TEST
+
+START_TEST(new_writer_compresses_what_the_last_one_left)
+{
+	rotation = (struct rotation){.bytes = 100000, .keep = 9, .compress = true};
+	write_file(in_dir("web.log.1"), "unpacked by hand\n", 0640);
+	write_file(in_dir("web.log.1.gz"), "its original", 0640);
+	write_file(in_dir("web.log.2"), "left over\n", 0640);
+	start_writer(RLIM_INFINITY);
+	wait_until(is_there("web.log.2.gz") && !is_there("web.log.2"));
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_str_eq(read_file(in_dir("web.log.1.gz")), "its original");
+}
+END_TEST
+
+/* _i: 0 = somebody appends to the rotated file, 1 = another writer takes the name of gzip's output. */
+START_TEST(file_stays_plain_if_somebody_interferes_with_gzip)
+{
+	int fd;
+
+	use_slow_gzip();
+	rotation = (struct rotation){.bytes = 100000, .keep = 9, .compress = true};
+	write_file(in_dir("web.log.1"), "old\n", 0640);
+	start_writer(RLIM_INFINITY);
+	wait_until(is_there("started"));
+	if (_i == 1)
+		ck_assert_int_eq(unlink(in_dir("web.log.gz.part")), 0);
+	fd = open(in_dir(_i == 0 ? "web.log.1" : "web.log.gz.part"),
+	    O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+	ck_assert_int_eq(fd_write_all(fd, "late\n", 5), 0);
+	fd_close(&fd);
+	write_file(in_dir("go"), "", 0600);
+	wait_until(!writer_has_child());
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_str_eq(read_file(in_dir("web.log.1")), _i == 0 ? "old\nlate\n" : "old\n");
+	ck_assert(!is_there("web.log.1.gz"));
+	ck_assert_int_eq(is_there("web.log.gz.part"), _i == 1);
+}
+END_TEST
+
 START_TEST(full_files_become_small)
 {
 	rotation = (struct rotation){.bytes = 100000, .keep = 9, .compress = true};
@@ -534,7 +668,7 @@ START_TEST(file_is_renamed_only_if_its_logger_does_not_append)
 }
 END_TEST
 
-START_TEST(copy_uses_the_space_of_older_files)
+START_TEST(copy_uses_only_the_space_of_expired_files)
 {
 	bool has_expired = _i == 0;
 	int logger;
@@ -554,9 +688,8 @@ START_TEST(copy_uses_the_space_of_older_files)
 	say("one more\n");
 	ck_assert_int_eq(end_writer(), 0);
 	fd_close(&logger);
-	ck_assert_str_eq(read_file(in_dir("web.log")), "one more\n");
-	ck_assert_uint_eq(strlen(read_file(in_dir("web.log.brood.1"))), 100000);
-	ck_assert_int_eq(!strstr(read_file(in_dir("complaints")), "to make room"), has_expired);
+	ck_assert_uint_eq(strlen(read_file(in_dir("web.log"))), has_expired ? 9 : 100009);
+	ck_assert_uint_eq(strlen(read_file(in_dir("web.log.brood.1"))), has_expired ? 100000 : 0);
 	(void)umount2(test_dir, MNT_DETACH);
 }
 END_TEST
@@ -646,27 +779,23 @@ START_TEST(full_disk_keeps_the_latest_lines)
 }
 END_TEST
 
-/* A disk of 1 MB takes 10 MB of lines, and has the newest. _i: 1 = with compression. */
-START_TEST(old_files_make_room_on_a_full_disk)
+/* _i: 1 = under pm2-logrotate. */
+START_TEST(full_disk_costs_no_rotated_file)
 {
-	char end[14] = "";
-	int fd;
+	const char *rotated = _i ? "web.log.brood.1" : "web.log.1";
 
 	if (!own_mounts())
 		return;
-	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=1m,mode=700"), 0);
-	rotation =
-	    (struct rotation){.bytes = 100000, .keep = 1000, .compress = _i == 1};
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=128k,mode=700"), 0);
+	rotation = (struct rotation){.bytes = 50000000, .keep = 9, .is_module = _i};
+	write_file(in_dir(rotated), "history\n", 0600);
+	write_file(in_dir("complaints"), "keeps a block free for them\n", 0600);
 	start_writer(RLIM_INFINITY);
-	for (unsigned i = 0; i < 100; i++)
-		say_lines(i * 1000);
-	say("the last one\n");
+	say_lines(0);
+	say_lines(1000);
 	ck_assert_int_eq(end_writer(), 0);
-	fd = open(in_dir("web.log"), O_RDONLY | O_CLOEXEC);
-	ck_assert_int_ge(lseek(fd, -13, SEEK_END), 0); /* 0: a new file has just begun */
-	ck_assert_int_eq(read(fd, end, 13), 13);
-	fd_close(&fd);
-	ck_assert_str_eq(end, "the last one\n");
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "dropping log lines"));
+	ck_assert(is_there(rotated));
 	(void)umount2(test_dir, MNT_DETACH);
 }
 END_TEST
@@ -806,7 +935,12 @@ main(void)
 	tcase_add_test(t, a_file_of_yesterday_is_put_aside);
 	tcase_add_test(t, full_files_become_small);
 	tcase_add_test(t, somebody_else_may_rotate_too);
-	tcase_add_loop_test(t, old_files_make_room_on_a_full_disk, 0, 2);
+	tcase_add_test(t, daily_rotation_survives_a_clock_that_jumps_ahead_and_back);
+	tcase_add_loop_test(t, torn_line_of_an_earlier_writer_is_ended, 0, 2);
+	tcase_add_test(t, files_that_rotate_while_gzip_is_busy_are_compressed_later);
+	tcase_add_test(t, new_writer_compresses_what_the_last_one_left);
+	tcase_add_loop_test(t, file_stays_plain_if_somebody_interferes_with_gzip, 0, 2);
+	tcase_add_loop_test(t, full_disk_costs_no_rotated_file, 0, 2);
 	tcase_add_loop_test(t, full_disk_keeps_the_latest_lines, 0, 2);
 	tcase_add_loop_test(t, rotation_keeps_mode_owner_and_group, 0, 2);
 	tcase_add_loop_test(
@@ -815,7 +949,7 @@ main(void)
 	tcase_add_test(t, line_that_is_logged_during_a_copy_is_kept);
 	tcase_add_loop_test(t, copy_that_cannot_fit_costs_no_older_file, 0, 2);
 	tcase_add_loop_test(t, file_is_renamed_only_if_its_logger_does_not_append, 0, 2);
-	tcase_add_loop_test(t, copy_uses_the_space_of_older_files, 0, 2);
+	tcase_add_loop_test(t, copy_uses_only_the_space_of_expired_files, 0, 2);
 	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
 	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, rotation_continues_while_a_link_leads_nowhere);

@@ -26,8 +26,9 @@ int logwriter_make_directory(const char *path, uid_t user, struct err *e);
  * anew without blocking.
  *
  * When the file is full (lib/log/rotation.h), it is put aside and a new one begun, between two lines.
- * The new file gets the mode, owner and group of the old one. If the disk is full, the oldest rotated
- * files are removed, but never the current one. A file that was moved or deleted is created again.
+ * The new file gets the mode, owner and group of the old one. A full disk costs new lines, never a
+ * rotated file. A file that was moved or deleted is created again. If a file ends in the middle of a line,
+ * that line is ended first.
  *
  * While path cannot be opened, the writer continues in the directory of its open file. If that directory
  * has been deleted too, the lines are counted as lost.
