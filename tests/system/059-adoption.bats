@@ -121,6 +121,37 @@ policy_of() {
 	shut_down
 }
 
+# Each failed attempt is followed by a wait, which counts as a voluntary context switch.
+waits_of() {
+	awk '/^voluntary_ctxt_switches/ { print $2 }' "/proc/$1/status"
+}
+
+has_waited() {
+	(($(waits_of "$1") >= $2))
+}
+
+@test "kill -9 during a shortage of descriptors: the keeper keeps trying, and no worker is replaced" {
+	local before keeper limit old
+
+	need prlimit
+	web
+	retry_until 20 keeper_knows web
+	before=$(ctl pid web)
+	keeper=$(find_keeper)
+	old=$(ctl pid)
+	limit=$(prlimit --pid "$keeper" --nofile -o SOFT --noheadings --raw)
+	prlimit --pid "$keeper" --nofile=3:
+	kill -KILL "$old"
+	# More attempts than the five that a failing master gets.
+	retry_until 60 has_waited "$keeper" $(($(waits_of "$keeper") + 8))
+	run ! ctl pid
+	answers
+	prlimit --pid "$keeper" --nofile="$limit:"
+	retry_until 20 other_master "$old"
+	[ "$(ctl pid web)" = "$before" ]
+	shut_down
+}
+
 @test "the end of a test that failed ends the master that went on, its keeper and its workers" {
 	web
 	retry_until 20 keeper_knows web
