@@ -1,7 +1,7 @@
 /*
  * restore: replaces files that somebody removed while the master runs: the run directory with the
- * lock and the control socket, and the socket files of UNIX listeners. For example, logind removes
- * /run/user/UID when a user's last session ends, and clean-up scripts remove old files.
+ * lock, the control socket and the workers' NOTIFY_SOCKET, and the socket files of UNIX listeners. For example,
+ * logind removes /run/user/UID when a user's last session ends, and clean-up scripts remove old files.
  *
  * inotify reports removals, so that an idle master checks nothing. Without inotify, the master
  * checks the files at each signal and at each exit of a worker.

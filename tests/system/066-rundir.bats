@@ -74,6 +74,51 @@ END
 	[ ! -e "$RUN_DIR/$NAME.sock" ]
 }
 
+status_is() {
+	[[ $(ctl status --json) == *"\"$1\""* ]]
+}
+
+@test "running workers reach their NOTIFY_SOCKET again after the run directory was removed" {
+	need python3
+	# It sends each word that it reads, through a socket that stays connected or through a new one.
+	cat > "$T/notifier.py" << 'END'
+import os, socket, sys
+def connect():
+    s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    s.connect(os.environ["NOTIFY_SOCKET"])
+    return s
+kept = connect()
+kept.send(b"READY=1")
+for word in open(sys.argv[1], "r+b", 0):
+    (kept if word.startswith(b"kept") else connect()).send(b"STATUS=" + word)
+END
+	mkfifo "$T/words"
+	write_conf << END
+[app:jobs]
+command = python3 $T/notifier.py $T/words
+workers = 1
+listen = none
+ready = notify
+END
+	start_master
+	worker=$(first_worker)
+	path=$(tr '\0' '\n' < "/proc/$worker/environ" | sed -n 's/^NOTIFY_SOCKET=//p')
+	before=$(stat -c '%a %u' "$path")
+	for round in 1 2; do
+		remove_dir "$RUN_DIR"
+		retry_until 20 is_socket "$path"
+		ctl upgrade
+		[ "$(stat -c '%a %u' "$path")" = "$before" ]
+		for word in "kept$round" "new$round"; do
+			echo "$word" > "$T/words"
+			retry_until 20 status_is "$word"
+		done
+	done
+	[ "$(first_worker)" = "$worker" ]
+	stop_master
+	[ ! -e "$path" ]
+}
+
 @test "no second master starts in the moment when the lock file is gone" {
 	write_conf << END
 [app:job]

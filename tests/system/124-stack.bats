@@ -111,6 +111,19 @@ command = sh -c 'cat >> $T/told'"
 	says 'cause: watchdog .*blocked in validate \(app.js:11\)' why web
 }
 
+@test "node: the watchdog still replaces a hung worker once the run directory is gone for good" {
+	need node
+	web "$NODE_APP" "watchdog = 4s"
+	hung=$(worker 0)
+	kill -STOP "$MASTER"
+	rm -r "$RUN_DIR"
+	touch "$RUN_DIR"
+	kill -CONT "$MASTER"
+	get /validate
+	retry_until 60 logged "pid $hung: killed by SIGABRT.*watchdog"
+	rm "$RUN_DIR"
+}
+
 @test "node: a blocking call is named with its file or child, and its caller once it returns" {
 	need node
 	web "$NODE_APP"
@@ -124,7 +137,7 @@ command = sh -c 'cat >> $T/told'"
 	soon 'is ready.*got stuck .* in runChild \(app.js:19\), and has since recovered' why web
 }
 
-@test "node: the addon takes no signal and opens no socket, and node_preload = no leaves it out" {
+@test "node: the addon takes no signal and listens on no socket, and node_preload = no leaves it out" {
 	need node ss
 	facts() {
 		grep '^Sig\(Cgt\|Ign\)' "/proc/$1/status"

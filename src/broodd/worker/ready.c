@@ -32,8 +32,11 @@ struct readiness {
 	struct throttle throttle;
 	uv_poll_t notify;
 	uv_poll_t *line; /* NULL once line_fd is closed */
+	uv_poll_t *restored; /* NULL without restored_fd */
 	struct proc *proc;
 	int notify_fd, line_fd;
+	/* A second socket, at the path that notify_fd has lost. The worker may be connected to the first. */
+	int restored_fd;
 	pid_t reporter; /* the process whose READY=1 counted; 0 = none */
 	bool line_has_data; /* data came on fd:N, but no newline yet */
 	bool closed;
@@ -48,6 +51,15 @@ close_line(struct readiness *r)
 		HANDLES_CLOSE(mem_free, r->line, r->line);
 	r->line = NULL;
 	fd_close(&r->line_fd);
+}
+
+static void
+close_restored(struct readiness *r)
+{
+	if (r->restored)
+		HANDLES_CLOSE(mem_free, r->restored, r->restored);
+	r->restored = NULL;
+	fd_close(&r->restored_fd);
 }
 
 static void
@@ -143,12 +155,12 @@ take_message(struct readiness *r, const struct notify_message *m)
 
 /* Processes at most `most` datagrams. Returns false if none is left. */
 static bool
-read_notify(struct readiness *r, unsigned most)
+read_notify(struct readiness *r, int fd, unsigned most)
 {
 	struct notify_message m;
 
 	for (unsigned i = 0; i < most && !r->closed; i++) {
-		int got = notify_worker_read(r->notify_fd, &m);
+		int got = notify_worker_read(fd, &m);
 
 		if (got == 0 || got == -EAGAIN)
 			return false;
@@ -168,7 +180,7 @@ on_notify(uv_poll_t *h, int status, int events)
 		(void)uv_poll_stop(h);
 		return;
 	}
-	(void)read_notify(r, READY_DATAGRAMS_A_TURN);
+	(void)read_notify(r, h == r->restored ? r->restored_fd : r->notify_fd, READY_DATAGRAMS_A_TURN);
 	if (!r->closed && !throttle_take(&r->throttle, READY_DATAGRAMS_A_TURN))
 		(void)uv_poll_stop(h); /* on_refilled() starts it again */
 }
@@ -180,6 +192,8 @@ on_refilled(void *arg)
 
 	if (!r->closed && r->notify_fd >= 0)
 		(void)uv_poll_start(&r->notify, UV_READABLE, on_notify);
+	if (r->restored)
+		(void)uv_poll_start(r->restored, UV_READABLE, on_notify);
 }
 
 /* A newline means ready, as in s6, and the worker may close the descriptor afterwards. The end of
@@ -237,20 +251,21 @@ open_poll(struct readiness *r, uv_poll_t *h, int *fd, uv_poll_cb cb)
 	return uv_poll_start(h, UV_READABLE, cb);
 }
 
+/* Like open_poll(), with a handle that can be closed before r is. */
 static int
-open_line(struct readiness *r)
+open_own_poll(struct readiness *r, uv_poll_t **h, int *fd, uv_poll_cb cb)
 {
 	int err;
 
-	if (r->line_fd < 0)
+	if (*fd < 0)
 		return 0;
-	r->line = mem_calloc(1, sizeof(*r->line));
-	if (!r->line)
+	*h = mem_calloc(1, sizeof(**h));
+	if (!*h)
 		return -ENOMEM;
-	err = open_poll(r, r->line, &r->line_fd, on_line);
-	if (!r->line->data) { /* libuv has refused it */
-		mem_free(r->line);
-		r->line = NULL;
+	err = open_poll(r, *h, fd, cb);
+	if (!(*h)->data) { /* libuv has refused it */
+		mem_free(*h);
+		*h = NULL;
 	}
 	return err;
 }
@@ -269,16 +284,34 @@ readiness_open(struct proc *p, int notify_fd, int ready_fd)
 	r->proc = p;
 	r->notify_fd = notify_fd;
 	r->line_fd = ready_fd;
+	r->restored_fd = -1;
 	if (notify_fd >= 0)
 		notify_worker_identify(notify_fd);
 	(void)throttle_init(&r->throttle, &p->loop->uv, on_refilled, r); /* cannot fail */
 	err = open_poll(r, &r->notify, &r->notify_fd, on_notify);
 	if (err == 0)
-		err = open_line(r);
+		err = open_own_poll(r, &r->line, &r->line_fd, on_line);
 	if (err == 0)
 		return r;
 	readiness_close(r);
 	return NULL;
+}
+
+int
+readiness_notify_fd(const struct readiness *r)
+{
+	return r ? r->notify_fd : -1;
+}
+
+void
+readiness_restore(struct readiness *r, int fd)
+{
+	close_restored(r);
+	r->restored_fd = fd;
+	if (fd >= 0)
+		notify_worker_identify(fd);
+	if (open_own_poll(r, &r->restored, &r->restored_fd, on_notify) < 0)
+		close_restored(r);
 }
 
 void
@@ -287,7 +320,9 @@ readiness_drain(struct readiness *r)
 	if (!r || r->closed)
 		return;
 	if (r->notify_fd >= 0)
-		(void)read_notify(r, 4 * READY_DATAGRAMS_A_TURN);
+		(void)read_notify(r, r->notify_fd, 4 * READY_DATAGRAMS_A_TURN);
+	if (r->restored_fd >= 0)
+		(void)read_notify(r, r->restored_fd, 4 * READY_DATAGRAMS_A_TURN);
 	while (!r->closed && r->line_fd >= 0) {
 		bool before = r->line_has_data;
 
@@ -305,6 +340,7 @@ readiness_close(struct readiness *r)
 	r->closed = true;
 	HANDLES_CLOSE(mem_free, r, &r->throttle.timer, r->notify.data ? &r->notify : NULL);
 	fd_close(&r->notify_fd);
+	close_restored(r);
 	close_line(r);
 }
 
@@ -314,6 +350,8 @@ readiness_save(const struct readiness *r, json_t *o)
 	if (!r || r->closed)
 		return;
 	(void)json_object_set_new(o, "notify_fd", json_integer(r->notify_fd));
+	if (r->restored_fd >= 0)
+		(void)json_object_set_new(o, "restored_notify_fd", json_integer(r->restored_fd));
 	(void)json_object_set_new(o, "line_fd", json_integer(r->line_fd));
 	(void)json_object_set_new(o, "reporter", json_integer(r->reporter));
 	(void)json_object_set_new(o, "line_has_data", json_boolean(r->line_has_data));
@@ -334,6 +372,7 @@ readiness_load(struct proc *p, const json_t *o)
 
 	if (!r)
 		return NULL;
+	readiness_restore(r, fd_in(o, "restored_notify_fd"));
 	r->line_has_data = json_is_true(json_object_get(o, "line_has_data"));
 	r->reporter = (pid_t)json_integer_value(json_object_get(o, "reporter"));
 	return r;

@@ -1,5 +1,5 @@
 /*
- * spawner: starts one worker: its pipes, its channel, its process. Only process.c uses it.
+ * spawner: starts one worker: its pipes, its channel, its process.
  */
 #ifndef BROOD_PROCESS_SPAWNER_H
 #define BROOD_PROCESS_SPAWNER_H
@@ -26,5 +26,7 @@ struct start_request {
  * failed. */
 int start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid,
     const char **ret_what);
+/* Recreates the NOTIFY_SOCKET of each running worker if its file was removed from the run directory. */
+void spawner_restore_sockets(struct loop *l);
 
 #endif

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <time.h>
@@ -35,6 +36,8 @@
 static struct {
 	const struct loopwatch_host *host;
 	struct sockaddr_un master;
+	int connection; /* to that socket, for when its path is gone; or -1 */
+	ino_t connection_inode;
 	pthread_t thread;
 	pid_t pid, loop_tid;
 	_Atomic pid_t tid;
@@ -142,19 +145,60 @@ current_turn(void)
 	return t;
 }
 
+/* A logout can remove the run directory for good, but a connected socket still reaches the master. */
+static void
+connect_to_master(void)
+{
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct stat st;
+
+	if (fd < 0)
+		return;
+	if (connect(fd, (struct sockaddr *)&watch.master, sizeof(watch.master)) < 0 ||
+	    fstat(fd, &st) < 0) {
+		(void)close(fd);
+		return;
+	}
+	watch.connection = fd;
+	watch.connection_inode = st.st_ino;
+}
+
+/* The program may have closed that descriptor, and reused its number. */
+static bool
+is_connected(void)
+{
+	struct stat st;
+
+	return watch.connection >= 0 && fstat(watch.connection, &st) == 0 && S_ISSOCK(st.st_mode) &&
+	       st.st_ino == watch.connection_inode;
+}
+
 /* Returns false if the socket is full, as it can be while the master is away. */
 static bool
 notify_master(const char *text)
 {
-	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	bool is_full = fd >= 0 &&
-	               sendto(fd, text, strlen(text), MSG_NOSIGNAL,
-	                   (struct sockaddr *)&watch.master, sizeof(watch.master)) < 0 &&
-	               errno == EAGAIN;
+	bool is_full;
+	int fd;
 
-	if (fd >= 0)
-		(void)close(fd);
+	if (is_connected())
+		return send(watch.connection, text, strlen(text), MSG_NOSIGNAL) >= 0 ||
+		       errno != EAGAIN;
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (fd < 0)
+		return true;
+	is_full = sendto(fd, text, strlen(text), MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
+	              sizeof(watch.master)) < 0 &&
+	          errno == EAGAIN;
+	(void)close(fd);
 	return !is_full;
+}
+
+static void
+disconnect_from_master(void)
+{
+	if (is_connected())
+		(void)close(watch.connection);
+	watch.connection = -1;
 }
 
 /* --- stacks ---------------------------------------------------------------------------------- */
@@ -364,6 +408,9 @@ loopwatch_start(const struct loopwatch_host *host)
 		return -ENOTCONN;
 	watch.master.sun_family = AF_UNIX;
 	memcpy(watch.master.sun_path, path, strlen(path) + 1);
+	watch.connection = -1;
+	if (!host->unshares_files)
+		connect_to_master();
 	watch.host = host;
 	watch.pid = getpid();
 	watch.loop_tid = (pid_t)syscall(SYS_gettid);
@@ -377,6 +424,8 @@ loopwatch_start(const struct loopwatch_host *host)
 	error = pthread_create(&watch.thread, &attributes, run_thread, NULL);
 	(void)pthread_attr_destroy(&attributes);
 	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	if (error != 0)
+		disconnect_from_master();
 	return -error;
 }
 
@@ -388,5 +437,6 @@ loopwatch_stop(void)
 	atomic_store(&watch.is_stopped, true);
 	(void)pthread_kill(watch.thread, LOOPWATCH_SIGNAL);
 	(void)pthread_join(watch.thread, NULL);
+	disconnect_from_master();
 	atomic_store(&watch.is_parked, false);
 }
