@@ -145,7 +145,7 @@ random_task(struct sim *s, struct launch *l)
 	l->conf.offer = NULL;
 	l->conf.listen_len = 0;
 	l->conf.ready = READY_AUTO;
-	l->conf.handover = (enum conf_handover)rnd(s, HANDOVER_MAX);
+	l->conf.handover = (enum conf_handover)rnd(s, HANDOVER_AUTO + 1);
 	l->conf.restart = chance(s, 70) ? RESTART_NEVER : RESTART_ON_FAILURE;
 }
 

@@ -189,7 +189,7 @@ draw_settings(struct sim *s, struct conf_app *c)
 	c->ready_timeout_ms = timeouts_ms[rnd(s, COUNT(timeouts_ms))];
 	c->ready_timeout_unset = c->ready_timeout_ms > 3000;
 	c->ready_assumed = chance(s, 15);
-	c->handover = (enum conf_handover)rnd(s, HANDOVER_MAX);
+	c->handover = (enum conf_handover)rnd(s, HANDOVER_AUTO + 1);
 	c->restart = chance(s, 10) ? RESTART_NEVER : RESTART_ALWAYS;
 	c->probe_path = chance(s, 10) ? (char *)"/healthz" : NULL;
 	c->balance = chance(s, 10) ? BALANCE_DISPATCH : BALANCE_EVEN;
