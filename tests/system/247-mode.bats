@@ -117,6 +117,22 @@ is_replaced() {
 	add_entry 5
 }
 
+@test "a renamed single app keeps its data, and comes back if the new name fails" {
+	for address in '' "listen = 127.0.0.1:$PORT"; do
+		rm -f entries
+		write_app 'mode = single' "$address"
+		brood deploy
+		add_entry 1
+		sed -i 's/app:web/app:ledger/' brood.conf
+		brood deploy
+		add_entry 2
+		sed -i 's/app:ledger/app:broken/; s/^command.*/command = false/' brood.conf
+		run -1 brood deploy
+		add_entry 3
+		brood shutdown
+	done
+}
+
 @test "a change to plain names the command that frees an address of listen" {
 	write_app 'mode = single' "listen = 127.0.0.1:$PORT"
 	brood deploy

@@ -136,16 +136,20 @@ END
 	stop_pod
 }
 
-@test "PID 1 names the variables that it withholds once, without their values" {
-	write_conf < <(idle_app chosen 'inherit_env = no' && idle_app web && idle_app mail)
-	start_pod HOSTNAME=pod {A,B,C,D,E}=hunter2 broodd
-	[[ $(ctl events --json) == *variables_withheld* ]]
-	in_pod brood reload
-	in_pod brood upgrade
+# gets_variable APP: the app's worker has the container's DATA_DIR.
+gets_variable() {
+	in_pod brood exec "$1" -- env | grep -qx DATA_DIR=/volume
+}
+
+@test "PID 1 passes its variables on, unless inherit_env says no, also after an upgrade" {
+	write_conf < <(idle_app closed 'inherit_env = no' && idle_app web)
+	start_pod DATA_DIR=/volume broodd
+	for step in status upgrade reload; do
+		in_pod brood "$step"
+		gets_variable web
+		run ! gets_variable closed
+	done
 	stop_pod
-	logged 'warn.*web.*\(A, B, C and 2 more\).*inherit_env = yes'
-	log_count_is inherit_env 1
-	run ! logged hunter2
 }
 
 @test "PID 1 is quiet about variables if each app sets inherit_env" {

@@ -226,7 +226,7 @@ START_TEST(options_become_keys)
 	ck_assert_uint_eq(c->apps[0]->stop_timeout_ms, 5000);
 	ck_assert_uint_eq(c->apps[0]->min_uptime_ms, 0); /* as in a file */
 	ck_assert_int_eq(c->apps[0]->sockets, SOCKETS_AUTO);
-	ck_assert(c->apps[0]->inherit_env);
+	ck_assert_int_eq(c->apps[0]->inherit_env, TRI_YES);
 	conf_unref(c);
 }
 END_TEST

@@ -45,7 +45,7 @@ END_TEST
 /* X5 */
 START_TEST(inherited_environment_loses_what_was_meant_for_the_master)
 {
-	struct conf_app conf = {.inherit_env = true};
+	struct conf_app conf = {.inherit_env = TRI_YES};
 
 	make(&conf, NULL);
 	ck_assert_str_eq(environment_get(&env, "SECRET"), "1");
@@ -63,7 +63,7 @@ START_TEST(what_another_master_told_its_worker_is_not_inherited_but_may_be_confi
 	    "NODE_APP_INSTANCE=1", "pm_id=4", "NODE_ENV=production", "NODE_OPTIONS=--no-warnings",
 	    "EINHORN=1", "name=me", "PM2_HOME=/pm2", NULL};
 	struct conf_env vars[] = {{"UNICORN_FD", "3"}};
-	struct conf_app conf = {.inherit_env = true, .env = vars, .env_len = 1};
+	struct conf_app conf = {.inherit_env = TRI_YES, .env = vars, .env_len = 1};
 
 	ck_assert_int_eq(environment_make(&conf, strays, NULL, &env), 0);
 	ck_assert_str_eq(environment_get(&env, "UNICORN_FD"), "3");

@@ -191,7 +191,7 @@ check_apps(
 		is_ordered = is_ordered || app->after;
 		longest_ms = app->stop_timeout_ms > longest_ms ? app->stop_timeout_ms : longest_ms;
 		sum_ms += app->stop_timeout_ms;
-		if (app->inherit_env && r->warning.len == 0)
+		if (app->inherit_env == TRI_YES && r->warning.len == 0)
 			str_add(&r->warning,
 			    "inherit_env = yes does not provide your shell's variables at boot");
 	}

@@ -11,7 +11,6 @@
 #include "lib/conf/conf.h"
 #include "lib/linux/cred.h"
 
-struct words;
 
 /* A NULL-terminated array of strings "NAME=value", each from malloc(). All zero is an empty
  * environment. */
@@ -32,9 +31,6 @@ void environment_set(struct environment *env, const char *name, const char *valu
  * (NULL = the master's user), and then those of the configuration. */
 int environment_make(const struct conf_app *conf, char *const *from, const struct cred_user *user,
     struct environment *ret);
-/* Adds the names of the variables in `from` that the app lacks, and would get with inherit_env. Sets
- * out->failed if memory runs out. */
-void environment_list_withheld(const struct conf_app *conf, char *const *from, struct words *out);
 /* Adds variables that Python needs under a supervisor, unless they are set already:
  * PYTHONUNBUFFERED, without which it buffers its output, and with a watchdog PYTHONFAULTHANDLER. */
 void environment_add_python(struct environment *env, const struct conf_app *conf);

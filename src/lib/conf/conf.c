@@ -383,3 +383,9 @@ conf_app_workers(const struct conf_app *app, unsigned cpus)
 		return 1;
 	return n > CONF_WORKERS_MAX ? CONF_WORKERS_MAX : (unsigned)n;
 }
+
+bool
+conf_app_overlaps_at_port(const struct conf_app *app)
+{
+	return app->handover == HANDOVER_BESIDE || app->handover == HANDOVER_INFER;
+}

@@ -120,8 +120,8 @@ static int
 workers_error(const struct value *v)
 {
 	return value_error(v,
-	    "expected auto, auto*2, auto-1, auto+1, detect, a number from 0 to %d, or a range such "
-	    "as 2-8",
+	    "expected auto, auto*2, auto-1, auto+1, detect, infer, a number from 0 to %d, or a range "
+	    "such as 2-8",
 	    CONF_WORKERS_MAX);
 }
 
@@ -143,7 +143,7 @@ parse_range(const char *text, uint64_t *ret_least, uint64_t *ret_most)
 	return *ret_least > 0 && *ret_most > *ret_least ? 0 : -EINVAL;
 }
 
-/* auto, auto*2, auto-1, auto*2+1, detect, a number, or a range. */
+/* auto, auto*2, auto-1, auto*2+1, detect, infer, infer:N, a number, or a range. */
 static int
 parse_workers(const struct value *v)
 {
@@ -154,9 +154,15 @@ parse_workers(const struct value *v)
 	char number[8];
 	char sign = '+';
 
-	app->workers_detect = strcmp(text, "detect") == 0;
-	if (app->workers_detect || strcasecmp(text, "max") == 0)
+	app->workers_infer = strcmp(text, "infer") == 0 || word_begins(text, "infer:");
+	app->workers_detect = app->workers_infer || strcmp(text, "detect") == 0;
+	if (word_begins(text, "infer:")) {
+		text += strlen("infer:");
+		if (units_parse_uint(text, CONF_WORKERS_MAX, &n) || n == 0)
+			return workers_error(v);
+	} else if (app->workers_detect || strcasecmp(text, "max") == 0) {
 		text = "auto";
+	}
 	app->workers_most = 0;
 	if (strncmp(text, "auto", 4) != 0) {
 		if (strchr(text, '-') && parse_range(text, &n, &most) < 0)
@@ -201,6 +207,12 @@ print_workers(const struct key *key, const void *base, struct str *out)
 	const struct conf_app *app = base;
 
 	(void)key;
+	if (app->workers_detect && app->workers_infer) {
+		str_add(out, "infer");
+		if (!app->workers_auto)
+			str_addf(out, ":%u", app->workers_n);
+		return;
+	}
 	if (!app->workers_auto) {
 		str_addf(out, "%u", app->workers_n);
 		if (app->workers_most > 0)
