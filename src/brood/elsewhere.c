@@ -33,7 +33,7 @@ elsewhere_answer(const char *word)
 	        "`brood start all` starts every stopped app, and `brood start --all` every app "
 	        "that is enabled at boot"},
 	    {"unstartup", "`brood disable` stops apps from starting at boot"},
-	    {"cleardump", "`brood delete all` stops and removes every app"},
+	    {"cleardump", "`brood delete --all` stops and removes every app"},
 	    {"dump", "apps are saved automatically; `brood enable` starts them at boot"},
 	    {"reset", "`brood ls` counts restarts since the master started"},
 	    {"sendSignal", "`brood signal APP SIGNAL` does that"},
@@ -57,7 +57,7 @@ elsewhere_answer(const char *word)
 	    {"up",
 	        "`brood deploy` starts the apps in ./brood.conf, and `brood run` runs them here"},
 	    {"down",
-	        "`brood shutdown` stops an instance; `brood delete all` stops and removes every app"},
+	        "`brood shutdown` stops an instance; `brood delete brood.conf` also removes it"},
 	    {"rm", delete},
 	    {"rename", "run `brood delete APP`, then `brood start -a NAME -- COMMAND`"},
 	    {"init",

@@ -10,6 +10,7 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/stopall.h"
+#include "brood/reach.h"
 #include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -34,7 +35,10 @@ static const struct action {
 static const struct action *
 find_action(const struct cli *cli, const char *name)
 {
-	if (cli->config || strcmp(name, "all") != 0)
+	/* `start --all` is for the boot, and starts only what is enabled. */
+	bool is_all = cli->all ? cli->verb->run != cmd_start : strcmp(name, "all") == 0;
+
+	if (cli->config || !is_all)
 		return NULL;
 	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
 		if (strcmp(actions[i].verb, cli->verb->name) == 0)
@@ -98,10 +102,10 @@ run_for_master(
 
 /* As savedverb_start_stopped(). results: as in run_one(). */
 static int
-start_stopped(const struct cli *cli, json_t *results)
+start_stopped(const struct cli *cli, const struct reach *reach, json_t *results)
 {
 	json_t *outer = cli_hold_documents();
-	int code = savedverb_start_stopped(cli);
+	int code = savedverb_start_stopped(cli, reach);
 	json_t *documents = cli_release_documents(outer);
 
 	if (results)
@@ -111,48 +115,107 @@ start_stopped(const struct cli *cli, json_t *results)
 	return code;
 }
 
-bool
-everywhere_run(const struct cli *cli, const char *name, int *ret_code)
+/* Lists the masters within reach, with their status. Returns 0, or -1 with f. */
+static int
+scan_reach(
+    const struct cli *cli, const struct reach *reach, struct instance_list *ret, struct failure *f)
 {
-	const struct action *action = find_action(cli, name);
-	struct failure ignored = {0};
-	struct instance_list l;
-	json_t *results;
-	int code, r, started = -1;
+	struct instance_scope scope = cli_scope(cli);
+	size_t kept = 0;
 
-	if (!action)
-		return false;
-	if (instance_list_scan(cli_scope(cli), cli->instance_name, true, &l, &ignored) < 0) {
-		failure_done(&ignored);
-		return false;
+	if (reach->places)
+		scope.places = reach->places;
+	if (instance_list_scan(scope, cli->instance_name, true, ret, f) < 0)
+		return -1;
+	for (size_t i = 0; i < ret->len; i++) {
+		if (reach_includes(reach, ret->items[i].name))
+			ret->items[kept++] = ret->items[i];
+		else
+			instance_done(&ret->items[i]);
 	}
-	if (has_app_called_all(&l)) {
-		instance_list_done(&l);
-		return false;
-	}
-	results = cli->json ? json_array() : NULL;
+	ret->len = kept;
+	return 0;
+}
+
+/* Returns the first exit code that is not 0, or -1 if no master runs or can be started. */
+static int
+run_for_masters(const struct cli *cli, const struct action *action, const struct reach *reach,
+    struct instance_list *l)
+{
+	json_t *results = cli->json ? json_array() : NULL;
+	int code = -1, r;
+
 	/* The list is from before, so that these are not told to start once more. */
 	if (action->starts_saved && !cli->instance_name)
-		started = start_stopped(cli, results);
-	if (started < 0 && instance_list_count(&l, NULL) == 0) {
+		code = start_stopped(cli, reach, results);
+	if (code < 0 && instance_list_count(l, NULL) == 0) {
 		json_decref(results);
-		instance_list_done(&l);
-		return false;
+		return -1;
 	}
-	code = started < 0 ? CLI_OK : started;
+	code = code < 0 ? CLI_OK : code;
 	if (action->begin)
-		action->begin(cli, &l);
-	for (size_t i = 0; i < l.len && !interrupt_pending(); i++) {
-		if (l.items[i].state != INSTANCE_RUNNING)
+		action->begin(cli, l);
+	for (size_t i = 0; i < l->len && !interrupt_pending(); i++) {
+		if (l->items[i].state != INSTANCE_RUNNING)
 			continue;
-		r = run_for_master(cli, action, &l.items[i], results);
+		r = run_for_master(cli, action, &l->items[i], results);
 		code = code ? code : r;
 	}
 	if (results)
 		fanout_print_results(cli, results);
+	return code;
+}
+
+/* In a project without a master, `all` means the same as no name. That command starts the project, or
+ * says that it is not running. */
+static int
+run_without_name(const struct cli *cli)
+{
+	struct cli bare = *cli;
+
+	bare.args_len = 0;
+	return target_run(&bare, NULL, 0, 1);
+}
+
+/* Returns the exit code, or -1 if `all` has to be looked up like any other name. */
+static int
+run_within(const struct cli *cli, const struct action *action, const struct reach *reach)
+{
+	struct failure f = {0};
+	struct instance_list l;
+	int code = -1;
+
+	if (reach->has_app_called_all)
+		return -1;
+	if (scan_reach(cli, reach, &l, &f) < 0)
+		return cli_fail_done(cli, &f);
+	if (cli->all || !has_app_called_all(&l)) {
+		code = run_for_masters(cli, action, reach, &l);
+		if (code < 0 && cli->all)
+			code = cli_fail(cli, CLI_NO_MASTER, "no master is running");
+		else if (code < 0 && reach->is_limited)
+			code = run_without_name(cli);
+	}
 	instance_list_done(&l);
-	*ret_code = code;
-	return true;
+	return code;
+}
+
+bool
+everywhere_run(const struct cli *cli, const char *name, int *ret_code)
+{
+	const struct action *action = find_action(cli, name);
+	struct failure f = {0};
+	struct reach reach;
+	int code;
+
+	if (!action)
+		return false;
+	code = reach_open(cli, &reach, &f) < 0 ? cli_fail_done(cli, &f)
+	                                       : run_within(cli, action, &reach);
+	reach_done(&reach);
+	if (code >= 0)
+		*ret_code = code;
+	return code >= 0;
 }
 
 /* Returns the instances that fn of everywhere_in_turn() is called for. Their strings belong to running. */

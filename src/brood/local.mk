@@ -23,6 +23,8 @@ src_brood_libcli_a_SOURCES = \
 	src/brood/lastwords.h \
 	src/brood/nofile.c \
 	src/brood/nofile.h \
+	src/brood/reach.c \
+	src/brood/reach.h \
 	src/brood/resolve.c \
 	src/brood/resolve.h \
 	src/brood/systemctl.c \

@@ -55,6 +55,8 @@ run_command(const struct cli *cli)
 	json_t *names = NULL;
 	int code = CLI_OK;
 
+	if (cli->all && cli->args_len > 0 && !file)
+		return cli_fail(cli, CLI_USAGE, "%s takes --all or a name, not both", cli->verb->name);
 	if (file)
 		code = direct_run(cli, file, &names);
 	else if (direct_check_no_file(cli, &f) < 0 || !(names = target_list_names(cli, &f)))

@@ -13,6 +13,7 @@
 #include "brood/arguments.h"
 #include "brood/cli.h"
 #include "brood/direct/roster.h"
+#include "brood/reach.h"
 #include "brood/start/project.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
@@ -78,7 +79,7 @@ target_is_everything(const struct target *t)
 /* A project whose file is not in use may run its programs from the command line. Returns true if one of
  * these is meant. */
 static bool
-narrow_to_program(const struct cli *cli, const struct project *p, struct target *t)
+narrow_to_program(const struct cli *cli, struct project *p, struct target *t)
 {
 	struct words instances = {0};
 	size_t n;
@@ -87,8 +88,13 @@ narrow_to_program(const struct cli *cli, const struct project *p, struct target 
 	n = instances.len;
 	if (n == 1)
 		t->instance_name = target_keep(t, instances.items[0]);
+	/* Without a target, `flush` would go on to every instance. */
+	if (n > 1 && !t->name && reach_applies(cli))
+		failure_set(&p->doubt, CLI_USAGE,
+		    "%s and %s both run in this project; name an app, or choose one with -i NAME",
+		    instances.items[0], instances.items[1]);
 	words_free(&instances);
-	return n > 0;
+	return n > 0 && !p->doubt.exit_code;
 }
 
 /* The project has no master, but another file has. Most commands only name that master in their error, so
@@ -109,11 +115,11 @@ offer_neighbor(const struct cli *cli, const struct project_neighbor *n, struct t
 }
 
 /* Limits the target to the project, unless the name is not one of its apps. Without a name, the usual rules
- * choose among several instances of one file, unless the command would then clear every log. Returns 0, or -1 with f. */
+ * choose among several instances of one file, unless the command changes something. Returns 0, or -1 with f. */
 static int
 narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 {
-	char *file = project_search();
+	char *file = project_find_here(cli);
 	struct project p;
 	int r = 0;
 
@@ -124,9 +130,11 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 		t->is_here = p.instance && (!t->name || project_has(&p, t->name));
 	else
 		t->is_here = t->name ? project_has(&p, t->name)
-		                     : !p.has_several || (cli->verb->find & FIND_ONE_INSTANCE);
+		                     : !p.has_several || (cli->verb->find & FIND_OWN_PROJECT);
 	t->is_outside = t->name && !t->is_here && !cli->instance_name &&
 	                !(p.instance && strcmp(p.instance, t->name) == 0);
+	if (t->is_outside && p.instance)
+		t->own_instance = target_keep(t, p.instance);
 	if (t->is_here && !p.instance && !p.doubt.exit_code && narrow_to_program(cli, &p, t))
 		t->is_here = false;
 	if (t->is_here && p.doubt.exit_code) {
@@ -369,6 +377,10 @@ target_connect(const struct cli *cli, struct target *t, struct failure *f)
 		instance_done(&t->instance);
 		return -1;
 	}
+	if (r == 0 && t->is_outside && reach_check_master(cli, t, f) < 0) {
+		instance_done(&t->instance);
+		return -1;
+	}
 	mention_project(cli, t);
 	return r == 0 && t->name ? split_name(t, f) : r;
 }
@@ -409,10 +421,10 @@ drop_needless_instances(json_t *matches)
 	json_decref(counts);
 }
 
-/* Adds the apps, running or saved, that match. */
+/* Adds the apps, running or saved, that match. With skips_projects, only apps without a file count. */
 static void
-match_instances(
-    const struct cli *cli, struct instance_scope scope, const char *pattern, json_t *matches)
+match_instances(const struct cli *cli, struct instance_scope scope, const char *pattern,
+    bool skips_projects, json_t *matches)
 {
 	const char *only = scope.instance_name;
 	const json_t *app;
@@ -422,12 +434,16 @@ match_instances(
 	size_t k;
 
 	(void)instance_list_scan(scope, only, true, &running, &ignored);
-	for (size_t i = 0; i < running.len; i++)
-		json_array_foreach(json_object_get(running.items[i].status, "apps"), k, app)
+	for (size_t i = 0; i < running.len; i++) {
+		const struct instance *in = &running.items[i];
+
+		if (skips_projects && !json_is_true(json_object_get(in->status, "adhoc")))
+			continue;
+		json_array_foreach(json_object_get(in->status, "apps"), k, app)
 		{
-			add_if_matches(
-			    matches, pattern, running.items[i].name, text_of(app, "name"));
+			add_if_matches(matches, pattern, in->name, text_of(app, "name"));
 		}
+	}
 	(void)saved_list_scan(cli, &saved, &ignored);
 	for (size_t i = 0; i < saved.len; i++) {
 		const struct saved *s = &saved.items[i];
@@ -435,6 +451,8 @@ match_instances(
 
 		/* The apps of a master that does not answer count too, so that the command fails. */
 		if ((in && in->status) || (only && strcmp(only, s->name) != 0))
+			continue;
+		if (skips_projects && s->is_file)
 			continue;
 		for (k = 0; k < s->apps.len; k++)
 			add_if_matches(matches, pattern, s->name, s->apps.items[k]);
@@ -444,26 +462,27 @@ match_instances(
 	failure_done(&ignored);
 }
 
-/* Adds the matching apps of the project that the user is in. */
-static void
+/* Adds the matching apps of the project that the user is in. Returns false if there is no such project. */
+static bool
 match_project(const struct cli *cli, const char *pattern, json_t *matches)
 {
-	char *file = project_search();
+	char *file = project_find_here(cli);
 	struct instance_scope scope = cli_scope(cli);
 	struct project p;
 
 	if (!file)
-		return;
+		return false;
 	project_open(cli, file, &p);
 	scope.instance_name = p.instance;
 	scope.places = p.places ? p.places : scope.places;
 	if (p.instance)
-		match_instances(cli, scope, pattern, matches);
+		match_instances(cli, scope, pattern, false, matches);
 	if (json_array_size(matches) == 0 && !p.has_several)
 		for (size_t i = 0; p.conf && i < p.conf->apps_len; i++)
 			add_if_matches(matches, pattern, "", p.conf->apps[i]->name);
 	project_done(&p);
 	mem_free(file);
+	return true;
 }
 
 /* Returns the apps that match a shell pattern, which may end in a slot number. */
@@ -471,11 +490,11 @@ static json_t *
 match_pattern(const struct cli *cli, const char *pattern)
 {
 	json_t *matches = json_array();
+	bool is_in_project = !cli->instance_name && match_project(cli, pattern, matches);
 
-	if (!cli->instance_name)
-		match_project(cli, pattern, matches);
 	if (json_array_size(matches) == 0)
-		match_instances(cli, cli_scope(cli), pattern, matches);
+		match_instances(
+		    cli, cli_scope(cli), pattern, is_in_project && reach_applies(cli), matches);
 	drop_needless_instances(matches);
 	return matches;
 }
@@ -662,6 +681,8 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 {
 	*ret = target_of_instance(cli->instance_name);
 	if (read_command_line(cli, named, ret) && find_project(cli, ret, f) < 0)
+		return -1;
+	if (ret->is_outside && reach_check_name(cli, ret, f) < 0)
 		return -1;
 	if (ret->words.failed || ret->strings.failed)
 		return failure_set(f, CLI_SYSTEM, "out of memory");

@@ -3,7 +3,7 @@
  * none of them interprets names, -i or -c again.
  *
  * -i and -c come first. Then comes the project that the user is in (start/project.h), if it has the name or
- * if there is no name. Any other name is looked up in all instances.
+ * if there is no name. Any other name is looked up in all instances, within the limits of reach.h.
  */
 #ifndef BROOD_CLI_RESOLVE_H
 #define BROOD_CLI_RESOLVE_H
@@ -30,6 +30,7 @@ struct target {
 	const char *file; /* the project's configuration */
 	bool is_here; /* the target is the project that the user is in, or part of it */
 	bool is_outside; /* the user is in a project that does not have the name */
+	const char *own_instance; /* is_outside: the instance of that project */
 	/* From project_find_master(), if the master runs another release than that of the file. */
 	const char *release_file, *release_directory;
 	struct failure

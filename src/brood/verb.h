@@ -109,7 +109,7 @@ enum verb_find {
 	FIND_COMMAND = 1 << 0, /* arguments that name no app are a command, even without "--" */
 	FIND_NEW = 1 << 1, /* a name that nothing has may be a file, or an app that the file adds */
 	FIND_RELEASE = 1 << 2, /* the release that the user is in counts, even with -i */
-	FIND_ONE_INSTANCE = 1 << 3, /* it is an error if several instances run the project's file */
+	FIND_OWN_PROJECT = 1 << 3, /* it changes something or runs a program; see reach.h */
 	FIND_ALL_AT_ONCE = 1 << 4, /* the handler gets all named apps, linked by target.next */
 	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
 	FIND_SUBSTITUTE = 1 << 6, /* PID 1 may run the project's apps from another file */

@@ -166,8 +166,6 @@ end_deploy() {
 	cd shop
 	app web > brood.conf
 	brood deploy
-	run -1 brood delete brood.conf
-	[[ $output == *"brood delete -i brood"* ]]
 	run -64 brood delete
 	[[ $output == *"brood delete -i brood"* ]]
 	run -0 brood shutdown

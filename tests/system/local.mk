@@ -126,6 +126,7 @@ long_plain_system_tests = \
 	tests/system/135-stop-wrappers.bats \
 	tests/system/196-recipes-releases.bats \
 	tests/system/197-deploy-project.bats \
+	tests/system/269-own-project.bats \
 	tests/system/198-project-walk.bats \
 	tests/system/199-saved-releases.bats \
 	tests/system/160-node-preload.bats \

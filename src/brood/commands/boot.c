@@ -22,6 +22,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/reach.h"
 #include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/commands/bootcheck.h"
@@ -346,8 +347,10 @@ choose(const struct cli *cli, const struct target *t, struct saved_list *ret)
 	if (saved_list_scan(cli, ret, &f) < 0)
 		return cli_fail_done(cli, &f);
 	if (means_all(t, ret)) {
+		reach_drop_other_projects(cli, ret);
 		if (ret->len > 0)
 			return CLI_OK;
+		saved_list_done(ret);
 		cli_fail(cli, CLI_FAILED, "nothing is saved yet");
 		cli_hint(cli, "`brood start -- COMMAND` saves its app automatically");
 		return CLI_FAILED;

@@ -9,6 +9,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/start/naming.h \
 	src/brood/start/offerwait.c \
 	src/brood/start/offerwait.h \
+	src/brood/start/owner.c \
+	src/brood/start/owner.h \
 	src/brood/start/procfileconf.c \
 	src/brood/start/procfileconf.h \
 	src/brood/start/program.c \

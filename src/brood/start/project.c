@@ -131,6 +131,26 @@ is_trusted(const char *path)
 	       S_ISREG(st.st_mode);
 }
 
+/* Returns true if the caller has started the file before, as when a CI account owns it. A link does not count,
+ * because anybody can link to that file. */
+static bool
+is_saved_file(const struct cli *cli, const char *path)
+{
+	struct failure ignored = {0};
+	struct saved_list saved;
+	bool is_saved = false;
+	struct stat st;
+
+	if (lstat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return false;
+	(void)saved_list_scan(cli, &saved, &ignored);
+	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
+		is_saved |= s->is_file && project_is_same_file(path, s->command);
+	saved_list_done(&saved);
+	failure_done(&ignored);
+	return is_saved;
+}
+
 /* Returns the file of the current release if directory holds `current` and `releases`, or else NULL. */
 static char *
 file_of_current(const char *directory)
@@ -151,14 +171,15 @@ file_of_current(const char *directory)
 	return path.data;
 }
 
-char *
-project_search(void)
+/* With a NULL cli, saved instances do not count. */
+static char *
+search_upward(const struct cli *cli)
 {
 	char *directory, *slash, *file;
 	bool is_in_release = false;
 	struct str path = {0};
 
-	if (is_trusted(PROJECT_FILE))
+	if (is_trusted(PROJECT_FILE) || (cli && is_saved_file(cli, PROJECT_FILE)))
 		return mem_strdup(PROJECT_FILE);
 	directory = cwd_as_linked(getenv("PWD"));
 	file = directory ? file_of_current(directory) : NULL;
@@ -168,7 +189,7 @@ project_search(void)
 		*slash = '\0';
 		str_reset(&path);
 		str_addf(&path, "%s/%s", directory, path_base(PROJECT_FILE));
-		if (is_trusted(str_text(&path)))
+		if (is_trusted(str_text(&path)) || (cli && is_saved_file(cli, str_text(&path))))
 			file = mem_strdup(path.data);
 		else if (!is_in_release)
 			file = file_of_current(directory);
@@ -176,6 +197,18 @@ project_search(void)
 	str_free(&path);
 	mem_free(directory);
 	return file;
+}
+
+char *
+project_search(void)
+{
+	return search_upward(NULL);
+}
+
+char *
+project_find_here(const struct cli *cli)
+{
+	return search_upward(cli);
 }
 
 int
@@ -491,18 +524,41 @@ is_within(const char *top, const char *directory)
 	return is_found;
 }
 
+/* Returns the directory below which a program belongs to the project, or NULL. The caller frees it. */
+static char *
+top_of(const struct project *p)
+{
+	char *directory = directory_of(p->file);
+
+	return project_has_current_link(p->file) ? project_cut_to_root(directory) : directory;
+}
+
+void
+project_list_saved_programs(const struct cli *cli, const struct project *p, struct words *out)
+{
+	char *directory = top_of(p);
+	struct failure ignored = {0};
+	struct saved_list saved;
+
+	(void)saved_list_scan(cli, &saved, &ignored);
+	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
+		if (!s->is_file && is_within(directory, s->directory))
+			words_add(out, s->name);
+	saved_list_done(&saved);
+	failure_done(&ignored);
+	mem_free(directory);
+}
+
 void
 project_list_programs(
     const struct cli *cli, const struct project *p, const char *name, struct words *out)
 {
-	char *directory = directory_of(p->file);
+	char *directory = top_of(p);
 	struct failure ignored = {0};
 	struct instance_list running;
 	struct saved_list saved;
 	const struct saved *s;
 
-	if (project_has_current_link(p->file))
-		project_cut_to_root(directory);
 	(void)saved_list_scan(cli, &saved, &ignored);
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (const struct instance *in = running.items; in && in < running.items + running.len;

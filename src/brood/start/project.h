@@ -52,6 +52,8 @@ bool project_defines(const char *file, const struct words *names);
  * PROJECT_FILE, or an absolute path. A directory with `current` and `releases` but no brood.conf stands for
  * current/brood.conf. Returns NULL if there is none. The caller frees it. */
 char *project_search(void);
+/* The same, but another user's file counts too if the caller has a saved instance of it. */
+char *project_find_here(const struct cli *cli);
 /* Makes the directory of such a file the current one, where its master has to start. Returns 0, or -1 with
  * f. */
 int project_enter(const char *file, struct failure *f);
@@ -63,6 +65,8 @@ void project_done(struct project *p);
  * NULL name, adds all such instances that run. */
 void project_list_programs(
     const struct cli *cli, const struct project *p, const char *name, struct words *out);
+/* Adds all saved instances without a file that were started within the project's directory. */
+void project_list_saved_programs(const struct cli *cli, const struct project *p, struct words *out);
 /* Returns true if the project has the app, or the app of that slot. Works for a file with errors too. */
 bool project_has(const struct project *p, const char *name);
 /* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */

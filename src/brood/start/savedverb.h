@@ -5,6 +5,7 @@
 #define BROOD_CLI_SAVEDVERB_H
 
 struct cli;
+struct reach;
 struct failure;
 struct instance_origin;
 struct saved;
@@ -39,9 +40,9 @@ int savedverb_deploy(const struct cli *cli, const struct target *t);
  * left. Both return the exit code. */
 int savedverb_start(const struct cli *cli, struct target *t);
 int savedverb_stop(const struct cli *cli, const struct target *t);
-/* `brood start all`: starts all saved instances that do not run. Returns the exit code, or -1 if there is
- * none. */
-int savedverb_start_stopped(const struct cli *cli);
+/* `brood start all`: starts the saved instances within reach that do not run. Returns the exit code, or -1
+ * if there is none. */
+int savedverb_start_stopped(const struct cli *cli, const struct reach *reach);
 /* `brood start --all`, `brood shutdown --all`: all that are enabled; all that run. The exit codes. */
 int savedverb_start_all(const struct cli *cli, const struct target *t);
 int savedverb_shutdown_all(const struct cli *cli, const struct target *t);
