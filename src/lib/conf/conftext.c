@@ -418,7 +418,7 @@ conf_text_list_given(const char *text, struct words *out)
 
 	split(text, &(struct conf_edit){0}, &p);
 	for (l = conf_lines_of(str_text(&p.given)); conf_lines_next(&l);)
-		if (*l.key && !memmem(l.line.text, l.line.len, "%(slot)", strlen("%(slot)")))
+		if (*l.key && !memmem(l.line.text, l.line.len, "%(slot", strlen("%(slot")))
 			words_add(out, l.key);
 	out->failed |= str_failed(&p.head) || str_failed(&p.given) || l.failed;
 	parts_done(&p);

@@ -3,12 +3,17 @@
  * Must not look at the process's own environment: what counts is handed in.
  */
 #include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/err.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "lib/conf/confparts.h"
+
+#define OFFSET_DIGITS_MAX 18 /* the sum fits in 64 bits */
 
 const char *
 environ_get(char *const *environ, const char *name, size_t len)
@@ -133,11 +138,30 @@ add_dollar_escaped(struct str *out, const char *text)
 	}
 }
 
+/* Returns the length of "%(slot+N)" at text, and sets *ret to N. Returns 0 for any other text. */
+static size_t
+parse_slot_offset(const char *text, uint64_t *ret)
+{
+	static const char prefix[] = "%(slot+";
+	const char *number;
+	size_t digits;
+
+	if (!word_begins(text, prefix))
+		return 0;
+	number = text + strlen(prefix);
+	digits = strspn(number, "0123456789");
+	if (digits == 0 || digits > OFFSET_DIGITS_MAX || number[digits] != ')')
+		return 0;
+	*ret = strtoull(number, NULL, 10);
+	return strlen(prefix) + digits + 1;
+}
+
 /* Other uses of % stay as they are: date +%s, an access log's %(h)s. */
 char *
 conf_expand_worker(const char *text, const char *app, unsigned slot, unsigned generation)
 {
 	struct str out = {0};
+	uint64_t offset;
 	size_t n;
 
 	str_add(&out, "");
@@ -148,6 +172,9 @@ conf_expand_worker(const char *text, const char *app, unsigned slot, unsigned ge
 		} else if (strncmp(text, "%(slot)", 7) == 0) {
 			str_addf(&out, "%u", slot);
 			text += 7;
+		} else if ((n = parse_slot_offset(text, &offset)) > 0) {
+			str_addf(&out, "%" PRIu64, offset + slot);
+			text += n;
 		} else if (strncmp(text, "%(app)", 6) == 0) {
 			str_add(&out, app);
 			text += 6;
