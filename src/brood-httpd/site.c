@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/proto/printable.h"
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -114,7 +115,8 @@ add_json(struct str *out, json_t *v, size_t flags)
 	json_decref(v);
 	if (!text)
 		return 500;
-	str_addf(out, "%s\n", text);
+	json_add_document(out, text);
+	str_add_char(out, '\n');
 	free(text);
 	return 200;
 }

@@ -21,6 +21,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/cwd.h"
 #include "lib/format/filekind.h"
+#include "lib/util/jsonwrite.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -733,7 +734,9 @@ int
 cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 {
 	size_t flags = compact ? JSON_COMPACT : JSON_INDENT(2);
+	struct str safe = {0};
 	char *text;
+	int code;
 
 	if (held)
 		return json_array_append(held, (json_t *)(uintptr_t)v) < 0 ? CLI_SYSTEM : CLI_OK;
@@ -742,9 +745,13 @@ cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 	text = json_dumps(v, flags | (cli->term.live ? JSON_ENSURE_ASCII : 0) | JSON_ENCODE_ANY);
 	if (!text)
 		return CLI_SYSTEM;
-	puts(text);
+	json_add_document(&safe, text);
+	code = str_failed(&safe) ? CLI_SYSTEM : CLI_OK;
+	if (code == CLI_OK)
+		puts(safe.data);
+	str_free(&safe);
 	free(text);
-	return CLI_OK;
+	return code;
 }
 
 json_t *

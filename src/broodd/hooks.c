@@ -11,6 +11,7 @@
 
 #include "lib/proto/msg.h"
 #include "lib/util/fd.h"
+#include "lib/util/jsonwrite.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
@@ -139,7 +140,7 @@ static void
 add_event(struct hook *h, const struct journal_event *e)
 {
 	json_t *object = journal_event_to_json(e);
-	struct str text = {0};
+	struct str json = {0}, text = {0};
 
 	add_words(h->loop, e, object);
 	if (h->lost > 0 && h->lines.len == 0) {
@@ -147,8 +148,11 @@ add_event(struct hook *h, const struct journal_event *e)
 		h->lost = 0;
 	}
 	if (object)
-		rpc_add_value(&text, object);
+		rpc_add_value(&json, object);
 	json_decref(object);
+	if (!str_failed(&json))
+		json_add_document(&text, str_text(&json));
+	str_free(&json);
 	if (text.len > 0 && !str_failed(&text) && h->lines.len + text.len < WAITING_BYTES_MAX)
 		str_addf(&h->lines, "%s\n", text.data);
 	else

@@ -88,6 +88,9 @@ START_TEST(json_escaping_has_two_levels)
 	json_add_escaped(&out, text, sizeof(text) - 1, JSON_ESCAPE_PRINTABLE);
 	ck_assert_str_eq(
 	    out.data, "a\\\"\\\\\\n\\t\\u0000\\u001b\\u007f\\u009b\xC3\xA9\xEF\xBF\xBD");
+	str_reset(&out);
+	json_add_document(&out, "[\n\"\\n\x7f\xC2\x9B\xC2\xA9\"]");
+	ck_assert_str_eq(out.data, "[\n\"\\n\\u007f\\u009b\xC2\xA9\"]");
 	str_free(&out);
 }
 END_TEST

@@ -4,6 +4,7 @@
 #include "lib/util/jsonwrite.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/util/str.h"
 
@@ -59,6 +60,24 @@ json_add_string(struct str *out, const char *text, size_t len)
 	str_add_char(out, '"');
 	json_add_escaped(out, text, len, JSON_ESCAPE_REQUIRED);
 	str_add_char(out, '"');
+}
+
+void
+json_add_document(struct str *out, const char *json)
+{
+	size_t len = strlen(json);
+
+	for (size_t at = 0; at < len;) {
+		size_t n = strcspn(json + at, "\x7F\xC2");
+
+		str_add_n(out, json + at, n);
+		at += n;
+		if (at == len)
+			break;
+		n = json[at] == '\x7F' ? 1 : MIN(len - at, 2);
+		json_add_escaped(out, json + at, n, JSON_ESCAPE_PRINTABLE);
+		at += n;
+	}
 }
 
 void

@@ -20,6 +20,9 @@ enum json_escaping {
 void json_add_escaped(struct str *out, const char *text, size_t len, enum json_escaping how);
 /* Appends a JSON string with its quotes, using JSON_ESCAPE_REQUIRED. */
 void json_add_string(struct str *out, const char *text, size_t len);
+/* Appends finished JSON text, and escapes the DEL and C1 controls in its strings. JSON allows them, but a
+ * terminal obeys them. */
+void json_add_document(struct str *out, const char *json);
 
 /* Each function below writes one member or element, preceded by a comma unless out is empty or
  * ends with an opening bracket. key is a literal that needs no escaping, or NULL in an array. */
