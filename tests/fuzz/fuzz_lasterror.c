@@ -39,7 +39,7 @@ search_as_file(const uint8_t *data, size_t size)
 	if (fd < 0 || write(fd, data, size) != (ssize_t)size)
 		abort();
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	found = ownlog_search_file(path, 1);
+	found = ownlog_search_file(path, 0, 1);
 	assert_safe(text_of(json_object_get(found, "last_error"), "line"));
 	assert_safe(text_of(json_array_get(json_object_get(found, "log"), 0), "line"));
 	json_decref(found);

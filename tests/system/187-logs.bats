@@ -22,6 +22,11 @@ numbers() {
 	sed 's/.* //'
 }
 
+# The lines without their labels.
+texts() {
+	sed 's/^[^|]*| //'
+}
+
 @test "logs goes back over full and compressed files, without a gap and without a double" {
 	write_conf << END
 [app:web]
@@ -205,6 +210,7 @@ END
 	cmp "$T/web.log" <(seq 2000000)
 	cmp <(sed 's/.* //' "$T/named.log") <(seq 2000000)
 	diff <(ctl logs -n 30000 named | numbers) <(seq 1970001 2000000)
+	diff <(ctl logs -n 30000 web | numbers) <(seq 1970001 2000000)
 	[ "$(json_of '.apps[1].slots[0].worker.log_lines' status)" = 2000000 ]
 	stop_master
 }
@@ -213,7 +219,7 @@ ends_with() {
 	[[ $(tail -n 1 "$T/$1" 2> /dev/null) == *"$2" ]]
 }
 
-@test "a follower that was too slow sees the end of a burst, and how many lines it missed" {
+@test "without a log file, a slow follower sees the end of a burst, and how many lines it missed" {
 	local follower lost
 
 	write_conf << END
@@ -221,6 +227,7 @@ ends_with() {
 command = sh -c 'while [ ! -e go ]; do echo wait; sleep 0.05; done; seq 50000; echo the end; exec sleep 1000'
 workers = 1
 listen = none
+log = none
 END
 	start_master
 	spawn sh -c 'exec brood -i "$1" logs -f -n 0 web > out 2> missed' sh "$NAME"
@@ -236,6 +243,206 @@ END
 	[ $((lost + $(grep -vc wait out))) = 50001 ]
 	[ "$(grep -v wait out | sort | uniq -d | wc -l)" = 0 ]
 	kill "$follower"
+	stop_master
+}
+
+# add_burst APP COMMAND SETTING...: an app that says "waiting", and runs COMMAND once the file "go" exists.
+add_burst() {
+	printf '%s\n' 'echo waiting; until [ -e go ]; do sleep 0.05; done' "$2" \
+		'touch "$0.done"; exec sleep 1000' > "$T/$1.sh"
+	printf '%s\n' "[app:$1]" "command = sh $T/$1.sh" 'workers = 1' 'listen = none' 'ready = delay:10ms' "${@:3}"
+}
+
+# follow_late FILE ARG...: starts `brood logs -f ARG... > FILE`, and stops it once it has shown "waiting".
+follow_late() {
+	spawn sh -c 'out=$1; shift; exec "$@" > "$out" 2> "$out.err"' sh "$1" brood -i "$NAME" logs -f "${@:2}"
+	FOLLOWERS+=("$SPAWNED")
+	retry_until 20 grep -qs waiting "$1"
+	kill -STOP "$SPAWNED"
+}
+
+# burst APP...: lets the apps write while the followers are stopped.
+burst() {
+	touch go
+	for app; do
+		retry_until 60 test -e "$T/$app.sh.done"
+	done
+	kill -CONT "${FOLLOWERS[@]}"
+}
+
+has_lines() {
+	[ "$(wc -l < "$1")" -ge "$2" ]
+}
+
+end_followers() {
+	kill "${FOLLOWERS[@]}"
+	run ! grep . ./*.err
+	stop_master
+}
+
+@test "a slow follower reads what it missed from the files, in every format and through rotation" {
+	{
+		add_burst text 'seq 60000' "log = file:$T/shared.log"
+		add_burst json 'seq 60000' "log = file:$T/shared.log" 'log_lines = json'
+		add_burst raw 'seq 60000' "log = file:$T/raw.log" 'log_lines = raw' 'log_rotate = 64K'
+		add_burst gzip 'seq 60000' "log = file:$T/gzip.log" 'log_rotate = 500K'
+	} | write_conf
+	start_master
+	for app in text json raw gzip; do
+		retry_until 20 last_is "$app" waiting
+	done
+	follow_late all
+	follow_late found raw.0 --json --grep 'waiting|000$'
+	burst text json raw gzip
+	retry_until 60 has_lines all 240004
+	for app in text json raw gzip; do
+		diff <(grep "^$app.0 " all | numbers) <(echo waiting; seq 60000)
+	done
+	retry_until 60 has_lines found 61
+	diff <(jq -r .line found) <(echo waiting; seq 1000 1000 60000)
+	end_followers
+}
+
+@test "a slow follower misses no error among identical lines, or in a file that was quiet" {
+	local same='for i in $(seq 30); do yes ok | head -n 2000; echo "ERROR $i"; done'
+
+	printf 'old\n' > "$T/split.err.log"
+	{
+		add_burst text "$same" "log = file:$T/text.log"
+		add_burst raw "$same" "log = file:$T/raw.log" 'log_lines = raw'
+		add_burst split 'seq 30000; seq -f "ERROR %g" 30 >&2; sleep 0.2; seq 30001 60000' \
+			"log = file:$T/split.log" "log_err = file:$T/split.err.log" 'log_lines = raw'
+	} | write_conf
+	start_master
+	for app in text raw split; do
+		retry_until 20 last_is "$app" waiting
+		follow_late "$app" "$app" -n 1
+	done
+	burst text raw split
+	for app in text raw split; do
+		retry_until 60 has_lines "$app" 60031
+		diff <(grep ERROR "$app" | numbers) <(seq 30)
+		[ "$(wc -l < "$app")" = 60031 ]
+	done
+	end_followers
+}
+
+@test "a follower that has fallen behind loses nothing to an upgrade" {
+	add_burst web 'seq 30000' "log = file:$T/web.log" | write_conf
+	start_master
+	follow_late out web
+	touch go
+	retry_until 60 last_is web 30000
+	ctl upgrade
+	burst web
+	retry_until 60 has_lines out 30001
+	diff <(numbers < out) <(echo waiting; seq 30000)
+	end_followers
+}
+
+@test "logs and why read bare lines that the master has forgotten" {
+	printf 'from an earlier run\n' > "$T/web.log"
+	add_burst web 'seq 12000; echo "ERROR no stock"; seq 12001 20000' "log = file:$T/web.log" 'log_lines = raw' | write_conf
+	start_master
+	retry_until 20 grep -q waiting "$T/web.log"
+	[ "$(ctl logs web)" = $'web | from an earlier run\nweb.0 | waiting' ]
+	touch go
+	retry_until 20 ends_with web.log 20000
+	diff <(ctl logs -n 30000 web | texts) "$T/web.log"
+	diff <(ctl logs -n 7000 web.0 | numbers) <(seq 13001 20000)
+	[ "$(ctl logs --level error)" = "web | ERROR no stock" ]
+	[ "$(ctl logs --grep stock)" = "web | ERROR no stock" ]
+	json_holds ".details.files[\"$T/web.log\"].last_error.line == \"ERROR no stock\"" \
+		<<< "$(ctl why web --json | jq '.apps[0] // .')"
+	stop_master
+}
+
+@test "a search of bare lines fails if it needs their time, worker or stream, and only then" {
+	add_burst web 'echo declined; seq 20000' "log = file:$T/web.log" 'log_lines = raw' |
+		sed 's/workers = 1/workers = 2/' | write_conf
+	start_master
+	retry_until 20 has_lines "$T/web.log" 2
+	run -0 ctl logs web.1 --grep waiting
+	[ "$output" = "web.1 | waiting" ]
+	run -0 ctl logs web --since 1h
+	[ "${#lines[@]}" = 2 ]
+	touch go
+	retry_until 20 has_lines "$T/web.log" 40004
+	run -1 ctl logs web --since 1h --grep declined
+	[[ $output == *web.log*"without a time"* ]]
+	run -1 ctl logs web.1 --grep declined
+	[[ $output == *"without a worker"* ]]
+	run -1 ctl logs web --err --grep declined
+	[[ $output == *"without a stream"* ]]
+	run -0 ctl logs web --since 1h --grep 'no such line'
+	[ -z "$output" ]
+	run -0 ctl logs web --grep declined
+	[ "${#lines[@]}" = 2 ]
+	stop_master
+}
+
+@test "bare lines in the master's own log are told from brood's" {
+	brood start -l none -a web --set log_lines=raw -- sh -c 'seq 20000; exec sleep 1000'
+	retry_until 20 grep -qx 20000 "$BROOD_STATE_DIR/web.log"
+	diff <(brood logs -n 30000 web | texts) <(seq 20000)
+	brood shutdown -i web
+	diff <(brood logs -n 30000 web | texts) <(seq 20000)
+}
+
+@test "bare standard output does not push standard error out of the last lines" {
+	brood start -l none -a web --set log_lines=raw --set log=file:out --set log_err=file:err \
+		-- sh -c 'seq 500; echo broken >&2; exec sleep 1000'
+	retry_until 20 grep -qs broken err
+	brood shutdown -i web
+	diff <(brood logs web | texts) <(seq 402 500; echo broken)
+}
+
+@test "logs finds the end of a line that is longer than the master remembers" {
+	local long='printf "%0100000d needle\n" 0; echo after'
+
+	{
+		add_burst text "$long" "log = file:$T/text.log" 'log_line_max = 1M'
+		add_burst raw "$long" "log = file:$T/raw.log" 'log_line_max = 1M' 'log_lines = raw'
+	} | write_conf
+	touch go
+	start_master
+	for app in text raw; do
+		retry_until 20 ends_with "$app.log" after
+		[ "$(ctl logs "$app" | numbers)" = $'waiting\nneedle\nafter' ]
+	done
+	stop_master
+}
+
+@test "flush refuses a log that another app writes under another path" {
+	mkdir shared && ln -s shared link
+	{
+		add_burst orders : "log = file:$T/shared/all.log"
+		add_burst cache : "log = file:$T/link/all.log"
+	} | write_conf
+	start_master
+	retry_until 20 grep -qs orders shared/all.log
+	run -1 ctl flush cache
+	grep -q orders shared/all.log
+	stop_master
+}
+
+@test "JSON output and a hook's input escape terminal controls" {
+	local name=$'a\xc2\x9b31m'
+
+	mkdir -p "releases/$name" && ln -s "releases/$name" current
+	printf '%s\x7f\n' "$name" > "$T/web.log"
+	{
+		add_burst web 'rm "$GO"; exit 3' "log = file:$T/web.log" 'log_lines = raw' "directory = $T/current"
+		printf '%s\n' '[env:web]' "GO = $T/current/go"
+		printf '%s\n' '[hook:tell]' "command = sh -c 'cat >> $T/told'" 'on = died' 'pause = 0'
+	} | write_conf
+	start_master
+	run -0 ctl logs --json --grep 31m
+	[[ $output == *'a\u009b31m\u007f'* ]]
+	touch current/go
+	retry_until 20 grep -qs worker_exit told
+	grep -F 'a\u009b31m' told
+	run ! grep -F "$name" told
 	stop_master
 }
 

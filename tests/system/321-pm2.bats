@@ -635,7 +635,7 @@ shows() {
 	echo '2020-01-01T00:00:00.000Z web.0 err ancient' > all.log
 	truncate -s 40M all.log
 	echo >> all.log
-	pm2 start idle.sh -n web --log all.log
+	pm2 start idle.sh -n web --log all.log --time
 	retry_until 20 shows hello
 	run -0 pm2 logs --nostream
 	[[ $output == *"add --err"* ]]
@@ -646,7 +646,7 @@ shows() {
 	echo '2020-01-01T00:00:00.000Z web.0 err ancient' | gzip > all.log.3.gz
 	head -c 20M /dev/zero | gzip > all.log.2.gz
 	echo '2020-01-02T00:00:00.000Z web.0 out yesterday' | gzip > all.log.1.gz
-	pm2 start idle.sh -n web --log all.log
+	pm2 start idle.sh -n web --log all.log --time
 	retry_until 20 shows 'yesterday hello'
 	shows ancient --err
 }
@@ -657,7 +657,7 @@ shows() {
 		((i % 3)) || printf '\0\n'
 		echo "2020-01-01T00:00:00.000Z web.0 err $i"
 	done > all.log
-	pm2 start idle.sh -n web --log all.log
+	pm2 start idle.sh -n web --log all.log --time
 	shows "$(seq 12 | xargs)" --err
 	shows '10 11 12' --err --lines 3
 }

@@ -20,6 +20,7 @@
 #include "lib/log/log.h"
 #include "brood/logs/logfile.h"
 #include "brood/logs/logstore.h"
+#include "brood/logs/logtrail.h"
 #include "lib/client/target.h"
 #include "lib/client/when.h"
 
@@ -275,21 +276,24 @@ START_TEST(several_files_become_one_stream)
 	write_lines("web", "web", 0, 100);
 	write_lines("bot", "bot", 50, 150);
 	ck_assert(logstore_is_empty(s));
+	ck_assert_int_eq(logstore_add(s,
+	                     &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web", false, "",
+	                         "", "", 0, false, NULL},
+	                     NULL),
+	    0);
 	ck_assert_int_eq(
 	    logstore_add(s,
-	        &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web", false, "", "", "", 0},
+	        &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", "", 0, false, NULL},
 	        NULL),
 	    0);
 	ck_assert_int_eq(
-	    logstore_add(
-	        s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", "", 0}, NULL),
+	    logstore_add(s,
+	        &(struct logstore_app){"b", "no", 1, "bot", false, "", "", "", 0, false, NULL},
+	        NULL),
 	    0);
 	ck_assert_int_eq(
-	    logstore_add(
-	        s, &(struct logstore_app){"b", "no", 1, "bot", false, "", "", "", 0}, NULL),
-	    0);
-	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", "", "", 0}, NULL),
+	    logstore_add(s,
+	        &(struct logstore_app){"b", "x", 1, "x", false, "", "", "", 0, false, NULL}, NULL),
 	    -ENOENT);
 	ck_assert(!logstore_is_empty(s) && !logstore_has_twins(s));
 	ck_assert_uint_eq(logstore_rewind(s, 1000), 150);
@@ -301,8 +305,9 @@ START_TEST(several_files_become_one_stream)
 	}
 	ck_assert_uint_eq(n, 150);
 	ck_assert_int_eq(
-	    logstore_add(
-	        s, &(struct logstore_app){"b", "web", 0, "bot", false, "", "", "", 0}, NULL),
+	    logstore_add(s,
+	        &(struct logstore_app){"b", "web", 0, "bot", false, "", "", "", 0, false, NULL},
+	        NULL),
 	    0);
 	ck_assert(logstore_has_twins(s));
 	logstore_free(s);
@@ -330,7 +335,7 @@ START_TEST(local_times_merge_across_a_repeated_hour)
 	ck_assert_str_eq(stamp, "2025-11-02T01:00:00.000-03:30");
 	for (unsigned k = 0; k < 2; k++) {
 		const struct logstore_app app = {
-		    "a", "web", 0, paths[k], false, paths[k], "", "", 0};
+		    "a", "web", 0, paths[k], false, paths[k], "", "", 0, false, NULL};
 		FILE *f = fopen(paths[k], "we");
 
 		ck_assert_ptr_nonnull(f);
@@ -473,6 +478,48 @@ START_TEST(a_limit_counts_back_through_rotated_files_until_a_compressed_one)
 }
 END_TEST
 
+/* The master has the lines from `first` to `end`. The file may have newer ones, which are not shown either. */
+START_TEST(bare_lines_end_where_the_masters_begin)
+{
+	for (uint64_t seed = 0; seed_next(&seed, 200);) {
+		unsigned first = seed_draw(600), end = first + 1 + seed_draw(300), numbers[2000];
+		unsigned newer = seed_draw(2) * seed_draw(1000), shown = 0;
+		/* Among repeated lines, newer ones cannot be told from the master's. */
+		unsigned kinds = newer > 0 ? 1000000000 : 1 + seed_draw(20);
+		struct logtrail *trails = NULL, *trail = logtrail_get(&trails, "web", "");
+		struct logstore *s = logstore_new(&all);
+		FILE *f = fopen("raw", "we");
+		const struct logline *line;
+		const char *instance;
+		char text[32];
+
+		for (unsigned i = 0; i < end + newer; i++) {
+			numbers[i] = seed_draw(kinds);
+			(void)fprintf(f, "\033[31m%u\033[0m\n", numbers[i]);
+			(void)snprintf(text, sizeof(text), "%u", numbers[i]);
+			if (i >= first && i < end)
+				logtrail_add(trail, logtrail_hash(text, strlen(text)), "");
+		}
+		ck_assert_int_eq(fclose(f), 0);
+		ck_assert_int_eq(
+		    logstore_add(s,
+		        &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "raw", true, "", "",
+		            newer > 0 ? "2000" : "9999", 0, false, trail},
+		        NULL),
+		    0);
+		(void)logstore_rewind(s, SIZE_MAX);
+		for (; (line = logstore_peek(s, &instance)) && shown < first; logstore_take(s)) {
+			(void)snprintf(text, sizeof(text), "\033[31m%u\033[0m", numbers[shown++]);
+			ck_assert_msg(
+			    strcmp(line->text, text) == 0, SEED_FMT "%u", seed_now, shown);
+		}
+		ck_assert_msg(!line && shown == first, SEED_FMT "%u of %u", seed_now, shown, first);
+		logstore_free(s);
+		logtrail_free(trails);
+	}
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -485,6 +532,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, lines_are_those_that_the_master_writes);
 	tcase_add_test(tc, level_and_pattern_choose_lines);
 	tcase_add_test(tc, several_files_become_one_stream);
+	tcase_add_test(tc, bare_lines_end_where_the_masters_begin);
 	tcase_add_test(tc, local_times_merge_across_a_repeated_hour);
 	tcase_add_test(tc, any_local_time_reads_back_as_utc);
 	tcase_add_test(tc, a_user_can_type_times);

@@ -40,7 +40,7 @@ find_error(void)
 
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	json_decref(found);
-	found = ownlog_search_file(path, 1);
+	found = ownlog_search_file(path, 0, 1);
 	return json_object_get(found, "last_error");
 }
 
@@ -135,7 +135,7 @@ START_TEST(only_the_end_is_read_and_binary_data_is_left_out)
 	ck_assert_int_eq(write(fd, end, sizeof(end) - 1), sizeof(end) - 1);
 	ck_assert_str_eq(text_of(find_error(), "line"), "ERROR caf\\xE9\\x07");
 	ck_assert_uint_eq(json_array_size(json_object_get(found, "log")), 0);
-	ck_assert_ptr_null(ownlog_search_file("/dev/zero", 1));
+	ck_assert_ptr_null(ownlog_search_file("/dev/zero", 0, 1));
 }
 END_TEST
 

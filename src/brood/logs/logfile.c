@@ -32,6 +32,7 @@
 #define BUFFER_FIRST 65536
 #define BUFFER_MAX   (8 * 1024 * 1024) /* a longer line is read in pieces */
 #define OLDER_MAX    1000 /* log_keep has no higher number */
+#define OFFSET_BITS  48 /* of logfile_tell(); the others name the part */
 #define MTIME_MS     10 /* the kernel's time of a file may be so much behind */
 
 extern char **environ;
@@ -40,6 +41,7 @@ extern char **environ;
 struct part {
 	int fd;
 	bool is_compressed;
+	size_t age; /* its index in the logfile's parts */
 	dev_t dev;
 	ino_t ino;
 	off_t size; /* on disk */
@@ -51,6 +53,7 @@ struct part {
 struct reader {
 	int fd;
 	pid_t gzip; /* 0: fd belongs to the part */
+	size_t age; /* of the part */
 	off_t line_at; /* where the next line begins */
 	off_t read_at; /* what is read next */
 	off_t end; /* of the part */
@@ -190,6 +193,7 @@ reader_begin(struct reader *r, const struct part *p, off_t from, off_t end)
 	r->head = r->len = 0;
 	/* One byte earlier, the rest of the line before, or its newline, is the first line. */
 	r->line_at = r->read_at = from > 0 ? from - 1 : 0;
+	r->age = p->age;
 	r->end = end;
 	r->checked_at = 0;
 	if (p->is_compressed)
@@ -222,6 +226,7 @@ take_part(struct logfile *f, int fd, bool is_compressed)
 	p = &f->parts[f->parts_len++];
 	*p = (struct part){.fd = fd,
 	    .is_compressed = is_compressed,
+	    .age = f->parts_len - 1,
 	    .dev = st.st_dev,
 	    .ino = st.st_ino,
 	    .size = st.st_size,
@@ -496,4 +501,36 @@ logfile_next(struct logfile *f)
 		f->at--;
 		reader_begin(&f->reader, &f->parts[f->at], 0, f->parts[f->at].end);
 	}
+}
+
+struct logfile_wants
+logfile_swap_wants(struct logfile *f, struct logfile_wants wants)
+{
+	struct logfile_wants before = {f->wants, f->arg};
+
+	f->wants = wants.fn;
+	f->arg = wants.arg;
+	return before;
+}
+
+uint64_t
+logfile_tell(const struct logfile *f)
+{
+	return (uint64_t)(OLDER_MAX - f->reader.age) << OFFSET_BITS | (uint64_t)f->reader.line_at;
+}
+
+const char *
+logfile_get_written(const struct logfile *f)
+{
+	return f->parts[0].written;
+}
+
+bool
+logfile_may_repeat(const struct logfile *f)
+{
+	struct stat st;
+
+	if (f->parts_len < 2 || stat(f->path, &st) < 0)
+		return false;
+	return st.st_dev != f->parts[0].dev || st.st_ino != f->parts[0].ino;
 }

@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 struct err;
@@ -16,6 +17,11 @@ struct logfile;
 /* Returns true if the user wants this line. line is terminated, without its newline; the function may
  * change it, and keep pointers into it until the next line is read. */
 typedef bool (*logfile_want_fn)(void *arg, char *line, size_t len);
+
+struct logfile_wants {
+	logfile_want_fn fn;
+	void *arg;
+};
 
 /* Opens the log; lib/linux/safepath.h explains `user`. Returns 0, -ENOENT if there is neither PATH nor PATH.1, or
  * another negative errno. After -EPERM, e has the reason; it may be NULL. */
@@ -39,5 +45,14 @@ size_t logfile_rewind(struct logfile *f, size_t most, const char *since, const c
 bool logfile_has_hit_limit(const struct logfile *f);
 /* Goes on to the next wanted line, the first one after logfile_rewind(). Returns false at the end. */
 bool logfile_next(struct logfile *f);
+
+/* Replaces the function and the argument of logfile_open(), and returns the previous ones. */
+struct logfile_wants logfile_swap_wants(struct logfile *f, struct logfile_wants wants);
+/* Returns a number that identifies the line that was read last, and is larger for later lines. */
+uint64_t logfile_tell(const struct logfile *f);
+/* Returns a time after which nothing was written, as of logfile_open(). */
+const char *logfile_get_written(const struct logfile *f);
+/* Returns true if older files were opened, and the log has been rotated since logfile_open(). */
+bool logfile_may_repeat(const struct logfile *f);
 
 #endif

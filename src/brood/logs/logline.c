@@ -3,10 +3,12 @@
  */
 #include "brood/logs/logline.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/log/linelevel.h"
+#include "lib/log/log.h"
 #include "lib/util/clock.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
@@ -52,6 +54,47 @@ logline_get_time(const char *line, size_t len, char ret[LOGLINE_TIME_LEN + 1])
 		return false;
 	clock_format_wall(ms, ret);
 	return true;
+}
+
+/* Returns true if the text begins with a level, as the master's lines do after their time. */
+static bool
+begins_with_level(const char *text)
+{
+	for (int i = 0; i < LOG_LEVEL_MAX; i++) {
+		const char *level = log_level_to_string((enum log_level)i);
+
+		if (word_begins(text, level) && strspn(text + strlen(level), " :") > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if the text begins with "web.0 out" or the like. */
+static bool
+begins_with_worker(const char *text)
+{
+	const char *end = strchr(text, ' ');
+
+	if (!end || end == text || !isdigit((unsigned char)end[-1]))
+		return false;
+	return word_begins(end, " out") || word_begins(end, " err") || word_begins(end, " lost");
+}
+
+bool
+logline_has_prefix(const char *line, size_t len)
+{
+	char time[LOGLINE_TIME_LEN + 1];
+	const char *rest = strchr(line, ' ');
+
+	if (has_shape(line, len, "{\"ts\":\"0000-00-00T00:00:00.000Z\",\"level\":\""))
+		return strstr(line, "\",\"event\":\"") != NULL;
+	if (has_shape(line, len, "ts=0000-00-00T00:00:00.000"))
+		return strstr(line, " event=") != NULL;
+	if (has_shape(line, len, JSON_BEGIN "0000-00-00T00:00:00.000Z\",\"app\":\""))
+		return strstr(line, "\",\"slot\":") != NULL;
+	if (*line == '{' || !rest || !logline_get_time(line, len, time))
+		return false;
+	return begins_with_level(rest + 1) || begins_with_worker(rest + 1);
 }
 
 /* Cuts the next word off *rest. NULL if no blank follows it. */
@@ -191,6 +234,13 @@ logline_from_record(const json_t *record, struct logline *ret)
 	    .is_partial = json_is_true(json_object_get(record, "partial")),
 	    .text = text_of(record, "line"),
 	};
+}
+
+bool
+logline_needs_file(const json_t *record)
+{
+	return json_object_get(record, "skipped") ||
+	       json_is_true(json_object_get(record, "partial"));
 }
 
 json_t *

@@ -16,6 +16,8 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "brood/start/saved.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
 #include "lib/conf/conf.h"
 #include "lib/conf/logpath.h"
 #include "lib/proto/printable.h"
@@ -87,10 +89,10 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 	if (log.kind == LOG_TO_FILE)
 		path = logpath_locate(&origin, log.path, full);
 	if (path)
-		(void)json_array_append_new(
-		    places, json_pack("{s:o, s:o, s:s*, s:o*, s:I}", "app", json_shown(app->name),
-		                "path", json_shown(path), "stream", streams[output], "raw",
-		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL, "uid", uid));
+		(void)json_array_append_new(places,
+		    json_pack("{s:o, s:o, s:s*, s:b, s:b, s:I}", "app", json_shown(app->name),
+		        "path", json_shown(path), "stream", streams[output], "raw",
+		        app->log_lines == LOGRECORD_RAW, "shared", path == own, "uid", uid));
 }
 
 json_t *
@@ -116,10 +118,26 @@ logplace_of_saved(const struct saved *s)
 	return places;
 }
 
+json_t *
+logplace_of_answer(const json_t *result)
+{
+	json_t *places = json_array();
+
+	(void)json_array_extend(places, json_object_get(result, "files"));
+	(void)json_array_extend(places, json_object_get(result, "raw_files"));
+	return places;
+}
+
 uid_t
 logplace_get_user(const json_t *place)
 {
 	const json_t *uid = json_object_get(place, "uid");
 
 	return json_is_integer(uid) ? (uid_t)json_integer_value(uid) : SAFEPATH_UNKNOWN;
+}
+
+bool
+logplace_mixes_slots(const json_t *place, int slot)
+{
+	return slot != TARGET_ALL_SLOTS && number_of(place, "slots") > 1;
 }

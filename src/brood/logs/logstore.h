@@ -12,8 +12,9 @@
 
 struct err;
 struct logstore;
+struct logtrail;
 
-/* An app, and which of its lines to take from its file. All strings are copied. */
+/* An app, and which of its lines to take from its file. Nothing in it has to outlive logstore_add(). */
 struct logstore_app {
 	const char *instance;
 	const char *app; /* NULL: all apps that the file has */
@@ -22,8 +23,11 @@ struct logstore_app {
 	bool is_raw; /* the lines do not say whose they are, as with log_lines = raw */
 	const char *stream; /* "out" or "err" if only that one goes to the file, else "" */
 	const char *after; /* lines up to this time are left out of the whole file. "": none */
-	const char *until; /* the last time; the master has the lines after it. "": no limit */
+	const char *until; /* the last time; the master has the lines after it. "": no limit. With
+	                    * is_raw, it is the time at which the master sent the trail. */
 	uid_t user; /* see logfile_open() */
+	bool is_shared; /* with is_raw: the master's own log is in the same file */
+	const struct logtrail *trail; /* with is_raw: the lines that the master has; or NULL */
 };
 
 /* filter: must outlive the store. Returns NULL if out of memory. */
@@ -38,7 +42,7 @@ bool logstore_is_empty(const struct logstore *s);
 bool logstore_has_twins(const struct logstore *s);
 
 /* Goes to the last `most` lines, SIZE_MAX: to the first one. Returns how many there are, but not with
- * SIZE_MAX. */
+ * SIZE_MAX. Bare lines have no time: they come first, and their files share `most` evenly. */
 size_t logstore_rewind(struct logstore *s, size_t most);
 /* Returns true if the filter's tail_bytes ended that search early in some file. */
 bool logstore_has_hit_limit(const struct logstore *s);

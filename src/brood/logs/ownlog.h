@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
 typedef bool ownlog_filter_fn(const void *arg, const char *path);
 
@@ -14,7 +15,7 @@ typedef bool ownlog_filter_fn(const void *arg, const char *path);
  * master. Asks may_read before each access to a file. Leaves descriptors open, so call it in a child. */
 void ownlog_search(json_t *details, const json_t *app, ownlog_filter_fn *may_read, const void *arg);
 /* Returns the result of lasterror_search_finish() for one of `count` files that share the limits on reading,
- * or NULL if it cannot be read or has nothing to show. */
-json_t *ownlog_search_file(const char *path, size_t count);
+ * or NULL if it cannot be read or has nothing to show. user: see logfile_open(). */
+json_t *ownlog_search_file(const char *path, uid_t user, size_t count);
 
 #endif

@@ -15,6 +15,7 @@
 #define STREAM_ALL 1000000 /* the most records that a master can be asked for */
 
 struct cli;
+struct logtrail;
 struct stream;
 struct target;
 
@@ -25,7 +26,11 @@ struct source {
 	json_t *params; /* of the request: what the user named */
 	json_t *result; /* of the request */
 	json_int_t asked;
-	json_t *first; /* by app: the first record that came, or the last one behind a gap */
+	json_t *
+	    first; /* by app: the first record that came, or the last for which logline_needs_file() */
+	struct logtrail *trails; /* of `brood logs`: the lines that came */
+	json_t
+	    *deferred; /* [method, params] from a gap on, while the history is under way; or NULL */
 	json_int_t received; /* records that came while the history was under way */
 	char last[32]; /* time of the last record, or when the history was there */
 	bool
@@ -55,6 +60,13 @@ struct stream {
 	int (*find_others)(struct stream *st, const struct target *t);
 	/* Returns true if the user wants the record. NULL: all. */
 	bool (*wants)(const struct stream *st, const json_t *record);
+	/* Gets every record, whether it is wanted or not. May be NULL. */
+	void (*note)(struct source *s, const json_t *record);
+	/* Prints what it can find of the records that a notification `lost` reports, and returns their number.
+	 * NULL: none. */
+	uint64_t (*fill_gap)(struct source *s, const json_t *lost);
+	/* Is called between the history and the first new record. May be NULL. */
+	void (*begin_following)(struct source *s);
 	void (*print)(struct stream *st, const json_t *record);
 	/* Prints what the masters had, which is in kept. Returns the exit code. */
 	int (*print_history)(struct stream *st);

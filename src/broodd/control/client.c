@@ -61,6 +61,9 @@ client_drop(struct client *c)
 	asks_free(c);
 	attach_end(c);
 	c->logs.on = c->events.on = false;
+	mem_free(c->logs.gaps);
+	c->logs.gaps = NULL;
+	c->logs.gaps_len = 0;
 	follow_update_watch(ctl);
 	frame_reader_done(&c->reader);
 	str_free(&c->out);

@@ -63,10 +63,8 @@ struct follow {
 	int slot;			/* -1 = all */
 	bool color;			/* logs: lines keep their colours */
 	uint64_t lost;			/* lines that did not fit, not reported yet */
-	struct { /* logs: the first of them */
-		char app[49];
-		uint64_t seq, wall_ms;
-	} from;
+	struct follow_gap *gaps;	/* logs: those lines by app (follow.c); mem_free() */
+	size_t gaps_len;
 };
 
 struct client {
@@ -159,6 +157,8 @@ void follow_events(struct client *c, const struct ctl_plan *plan, const json_t *
 void follow_on_event(struct client *c, const struct journal_event *e, const json_t *event);
 /* When c has room again, reports how many lines it lost, and sends the newest of them that the master still has. */
 void follow_tell_lost(struct client *c);
+/* Does that for lost lines even if c has no room, because another master would not know of them. */
+void follow_catch_up(struct client *c);
 /* Subscribes to the lines of workers while any client follows them, or a step is running. */
 void follow_update_watch(struct control *ctl);
 

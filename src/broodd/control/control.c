@@ -454,7 +454,7 @@ control_save(const struct loop *l)
 {
 	json_t *o = json_object(), *clients = json_array();
 	const struct control *ctl = l->control;
-	const struct client *c;
+	struct client *c;
 
 	if (ctl->poll) {
 		(void)json_object_set_new(o, "socket_fd", json_integer(ctl->fd));
@@ -468,6 +468,7 @@ control_save(const struct loop *l)
 			json_decref(client);
 			continue;
 		}
+		follow_catch_up(c);
 		fields_save(client, client_fields, CLIENT_FIELDS, c);
 		(void)json_object_set_new(client, "fd", json_integer(c->fd));
 		(void)json_object_set_new(client, "awaits", save_waiters(c));

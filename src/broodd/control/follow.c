@@ -1,7 +1,7 @@
 /*
  * follow: `logs` and `events`: sends stored lines and events, and with -f also new ones. A
- * follower that reads too slowly loses lines and is told how many, so that the master's memory
- * stays bounded.
+ * follower that reads too slowly loses lines, so that the master's memory stays bounded. It is told
+ * how many, and where in the log files it can read them.
  */
 #include <stdlib.h>
 #include <stdio.h>
@@ -24,6 +24,14 @@
 #include "broodd/launch/logorigin.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
+
+/* The lines of one app that a follower has lost since it was last told. */
+struct follow_gap {
+	char app[49];
+	uint64_t seq; /* of the first */
+	uint64_t since_ms, until_ms; /* times of the first and the last */
+	uint64_t lines[2], later[2]; /* by is_stderr: all of them, and those that are sent after all */
+};
 
 static bool
 follow_wants(const struct follow *f, const char *app, int slot)
@@ -74,23 +82,39 @@ line_to_json(const char *app, const struct line_record *rec, bool color)
 	return json;
 }
 
+static struct follow_gap *
+find_gap(const struct follow *f, const char *app)
+{
+	for (size_t i = 0; i < f->gaps_len; i++)
+		if (strcmp(f->gaps[i].app, app) == 0)
+			return &f->gaps[i];
+	return NULL;
+}
+
+/* Without memory, the line is only counted. */
 static void
 lose_line(struct follow *f, const char *app, const struct line_record *rec)
 {
-	if (f->lost++ > 0)
-		return;
-	(void)snprintf(f->from.app, sizeof(f->from.app), "%s", app);
-	f->from.seq = rec->seq;
-	f->from.wall_ms = rec->wall_ms;
+	struct follow_gap *gap = find_gap(f, app);
+
+	f->lost++;
+	if (!gap) {
+		if (ARRAY_RESIZE(f->gaps, f->gaps_len + 1) < 0)
+			return;
+		gap = &f->gaps[f->gaps_len++];
+		*gap = (struct follow_gap){.seq = rec->seq, .since_ms = rec->wall_ms};
+		(void)snprintf(gap->app, sizeof(gap->app), "%s", app);
+	}
+	gap->until_ms = rec->wall_ms;
+	gap->lines[rec->is_stderr]++;
 }
 
-/* Returns true if the follower has lost the line. Of other apps than that of the first lost line, it may be wrong
- * about lines of the same millisecond, and takes them for sent. */
 static bool
 has_lost(const struct follow *f, const char *app, const struct line_record *rec)
 {
-	return strcmp(f->from.app, app) == 0 ? rec->seq >= f->from.seq
-	                                     : rec->wall_ms > f->from.wall_ms;
+	const struct follow_gap *gap = find_gap(f, app);
+
+	return gap && rec->seq >= gap->seq;
 }
 
 /* Sends a worker's line to all clients that follow it. The line is converted to JSON only once, or once
@@ -242,45 +266,6 @@ history_write(const struct history *h, size_t n, size_t room, bool color, struct
 	return sent;
 }
 
-static void
-tell_lost(struct client *c, const char *what, uint64_t lines)
-{
-	if (lines > 0)
-		rpc_add_notification(&c->out, "lost",
-		    json_pack("{s:s, s:I}", "what", what, "lines", (json_int_t)lines));
-}
-
-/* Sends the newest of the lines that a follower has missed, as far as the master still has them. Otherwise it would
- * not see the end of a burst before the next line comes. */
-static void
-catch_up(struct client *c)
-{
-	struct follow *f = &c->logs;
-	struct history h = {.loser = f};
-	struct str lines = {0};
-	size_t sent;
-
-	history_collect(&h, c->control->loop, f->app, f->slot, f->lost);
-	sent = history_write(&h, f->lost, CLIENT_FOLLOW_BYTES / 2, f->color, &lines);
-	tell_lost(c, "log", f->lost - sent);
-	str_add_n(&c->out, str_text(&lines), lines.len);
-	c->out.failed |= str_failed(&lines);
-	f->lost = 0;
-	str_free(&lines);
-	mem_free(h.lines);
-}
-
-void
-follow_tell_lost(struct client *c)
-{
-	if (c->out.len > CLIENT_FOLLOW_BYTES / 2)
-		return;
-	if (c->logs.lost > 0)
-		catch_up(c);
-	tell_lost(c, "event", c->events.lost);
-	c->events.lost = 0;
-}
-
 /* Does nothing if path is NULL. stream is NULL for a file that gets both streams. */
 static void
 add_log_file(const struct client *c, json_t *files, const char *app, enum conf_output output,
@@ -307,34 +292,215 @@ find_log_file(const struct loop *l, const struct app *a, enum conf_output output
 	return a->generation ? launch_find_log(l, a->generation, output, path) : path;
 }
 
-/* Returns the log files of the apps, for clients that want older lines than the master has. With `all`, it
- * includes raw logs and copies. */
-static json_t *
-files_to_json(const struct client *c, const char *only, bool all)
+/* Appends the files of an app's two streams. */
+static void
+add_app_files(const struct client *c, json_t *files, const struct app *a, bool raw_too)
 {
-	struct loop *l = c->control->loop;
+	const struct loop *l = c->control->loop;
+	char *out = find_log_file(l, a, CONF_OUT, raw_too);
+	char *err = find_log_file(l, a, CONF_ERR, raw_too);
+
+	if (out && err && strcmp(out, err) == 0) {
+		add_log_file(c, files, a->name, CONF_OUT, out, NULL);
+	} else {
+		add_log_file(c, files, a->name, CONF_OUT, out, "out");
+		add_log_file(c, files, a->name, CONF_ERR, err, "err");
+	}
+	mem_free(out);
+	mem_free(err);
+}
+
+static bool
+is_for_stderr(const json_t *file)
+{
+	const char *stream = json_string_value(json_object_get(file, "stream"));
+
+	return stream && strcmp(stream, "err") == 0;
+}
+
+/* Returns the files in which a client can read an app's older lines. A raw log also says whose lines it has. */
+static json_t *
+app_files_to_json(const struct client *c, const struct app *a)
+{
+	json_t *files = json_array(), *file;
+	size_t i;
+
+	add_app_files(c, files, a, false);
+	if (json_array_size(files) > 0)
+		return files;
+	add_app_files(c, files, a, true);
+	json_array_foreach(files, i, file)
+	{
+		enum conf_output output = is_for_stderr(file) ? CONF_ERR : CONF_OUT;
+
+		(void)json_object_set_new(file, "raw", json_true());
+		json_put_count(file, "slots", a->slots_len);
+		if (a->generation && conf_app_log(a->generation->conf, output).kind == LOG_TO_INHERIT)
+			(void)json_object_set_new(file, "shared", json_true());
+	}
+	return files;
+}
+
+static bool
+count_record(void *count, const struct line_record *rec)
+{
+	(void)rec;
+	++*(uint64_t *)count;
+	return true;
+}
+
+/* Returns the time at which the app was started if the master remembers all of its lines, or else NULL. */
+static json_t *
+find_whole_since(const struct loop *l, const struct app *a)
+{
+	const struct line_ring *ring = output_ring(l->output, a->name);
+	uint64_t count = 0;
+
+	if (!ring || a->first_us == 0)
+		return NULL;
+	line_ring_walk(ring, 0, -1, count_record, &count);
+	if (count < line_ring_last_seq(ring))
+		return NULL;
+	return json_wall_time(clock_wall_ms() - (clock_now_us() - a->first_us) / 1000);
+}
+
+/* Returns the result of `logs`, for clients that want older lines than the master has. is_all: the history was not
+ * cut short. */
+static json_t *
+logs_result_to_json(const struct client *c, const char *only, size_t sent, bool is_all)
+{
+	const struct loop *l = c->control->loop;
+	json_t *labeled = json_array(), *raw = json_array(), *files, *file;
+	size_t i;
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		if (only[0] != '\0' && strcmp(only, a->name) != 0)
+			continue;
+		files = app_files_to_json(c, a);
+		json_array_foreach(files, i, file)
+		{
+			bool is_raw = json_object_get(file, "raw") != NULL;
+
+			if (is_raw && is_all)
+				(void)json_object_set_new(file, "whole_since", find_whole_since(l, a));
+			(void)json_array_append(is_raw ? raw : labeled, file);
+		}
+		json_decref(files);
+	}
+	return json_pack(
+	    "{s:I, s:o, s:o}", "lines", (json_int_t)sent, "files", labeled, "raw_files", raw);
+}
+
+/* Returns every log file of every app, including copies. */
+static json_t *
+all_files_to_json(const struct client *c)
+{
+	const struct loop *l = c->control->loop;
 	json_t *files = json_array();
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
-		char *out, *err, *copy;
+		char *copy = find_log_file(l, a, CONF_COPY, true);
 
-		if (only[0] != '\0' && strcmp(only, a->name) != 0)
-			continue;
-		out = find_log_file(l, a, CONF_OUT, all);
-		err = find_log_file(l, a, CONF_ERR, all);
-		copy = all ? find_log_file(l, a, CONF_COPY, true) : NULL;
-		if (out && err && strcmp(out, err) == 0) {
-			add_log_file(c, files, a->name, CONF_OUT, out, NULL);
-		} else {
-			add_log_file(c, files, a->name, CONF_OUT, out, "out");
-			add_log_file(c, files, a->name, CONF_ERR, err, "err");
-		}
+		add_app_files(c, files, a, true);
 		add_log_file(c, files, a->name, CONF_COPY, copy, NULL);
-		mem_free(out);
-		mem_free(err);
 		mem_free(copy);
 	}
 	return files;
+}
+
+/* Returns what a file has of a count by stream. */
+static uint64_t
+count_in_file(const json_t *file, const uint64_t by_stream[2])
+{
+	if (!json_object_get(file, "stream"))
+		return by_stream[0] + by_stream[1];
+	return by_stream[is_for_stderr(file)];
+}
+
+/* Appends the app's files that have lines of the gap. */
+static void
+add_gap_files(
+    const struct client *c, json_t *to, const struct app *a, const struct follow_gap *gap)
+{
+	json_t *files = app_files_to_json(c, a), *file;
+	size_t i;
+
+	json_array_foreach(files, i, file)
+	{
+		uint64_t lines = count_in_file(file, gap->lines);
+		uint64_t later = count_in_file(file, gap->later);
+
+		if (lines <= later)
+			continue;
+		json_put_count(file, "lines", lines - later);
+		json_put_count(file, "later", later);
+		(void)json_object_set_new(file, "since", json_wall_time(gap->since_ms));
+		(void)json_object_set_new(file, "until", json_wall_time(gap->until_ms));
+		(void)json_array_append(to, file);
+	}
+	json_decref(files);
+}
+
+static json_t *
+gaps_to_json(const struct client *c)
+{
+	json_t *files = json_array();
+
+	for (const struct app *a = c->control->loop->core->apps; a; a = a->next) {
+		const struct follow_gap *gap = find_gap(&c->logs, a->name);
+
+		if (gap)
+			add_gap_files(c, files, a, gap);
+	}
+	return files;
+}
+
+/* Takes over files, which may be NULL. */
+static void
+tell_lost(struct client *c, const char *what, uint64_t lines, json_t *files)
+{
+	rpc_add_notification(&c->out, "lost",
+	    json_pack("{s:s, s:I, s:o*}", "what", what, "lines", (json_int_t)lines, "files", files));
+}
+
+/* Sends the newest of the lines that a follower has missed, as far as the master still has them. Otherwise it would
+ * not see the end of a burst before the next line comes. */
+void
+follow_catch_up(struct client *c)
+{
+	struct follow *f = &c->logs;
+	struct history h = {.loser = f};
+	struct str lines = {0};
+	size_t sent;
+
+	if (f->lost == 0)
+		return;
+	history_collect(&h, c->control->loop, f->app, f->slot, f->lost);
+	sent = history_write(&h, f->lost, CLIENT_FOLLOW_BYTES / 2, f->color, &lines);
+	for (size_t i = h.len - sent; i < h.len; i++) {
+		struct follow_gap *gap = find_gap(f, h.lines[i].app);
+
+		if (gap)
+			gap->later[h.lines[i].rec.is_stderr]++;
+	}
+	if (sent < f->lost)
+		tell_lost(c, "log", f->lost - sent, gaps_to_json(c));
+	str_add_n(&c->out, str_text(&lines), lines.len);
+	c->out.failed |= str_failed(&lines);
+	f->lost = f->gaps_len = 0;
+	str_free(&lines);
+	mem_free(h.lines);
+}
+
+void
+follow_tell_lost(struct client *c)
+{
+	if (c->out.len > CLIENT_FOLLOW_BYTES / 2)
+		return;
+	follow_catch_up(c);
+	if (c->events.lost > 0)
+		tell_lost(c, "event", c->events.lost, NULL);
+	c->events.lost = 0;
 }
 
 void
@@ -347,9 +513,7 @@ follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	history_collect(&h, l, plan->app, plan->slot, n);
 	sent = history_write(&h, n, CLIENT_FOLLOW_BYTES, plan->color, &c->out);
 	mem_free(h.lines);
-	request_answer(c, id,
-	    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
-	        files_to_json(c, plan->app, false)));
+	request_answer(c, id, logs_result_to_json(c, plan->app, sent, sent == h.len));
 	if (!plan->follow)
 		return;
 	follow_start(&c->logs, plan);
@@ -367,7 +531,7 @@ follow_flush(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		if (ring && (plan->app[0] == '\0' || strcmp(plan->app, a->name) == 0))
 			line_ring_clear(ring);
 	}
-	request_answer(c, id, json_pack("{s:o}", "files", files_to_json(c, "", true)));
+	request_answer(c, id, json_pack("{s:o}", "files", all_files_to_json(c)));
 }
 
 /* Finds the last n events that match the filter of a client. */

@@ -1,0 +1,110 @@
+/*
+ * logtrail: keeps a hash of each line instead of its text, so a follower's memory does not depend on the lines.
+ */
+#include "brood/logs/logtrail.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/client/member.h"
+#include "lib/util/array.h"
+#include "lib/util/colour.h"
+#include "lib/util/fnv.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+#define KEPT_LINES ((size_t)4096)
+
+uint64_t
+logtrail_hash(const char *text, size_t len)
+{
+	struct str escaped = {0};
+	uint64_t hash;
+
+	colour_add(&escaped, text, len, false);
+	hash = fnv_add(FNV_BEGIN, str_text(&escaped), escaped.len);
+	str_free(&escaped);
+	return hash;
+}
+
+struct logtrail *
+logtrail_get(struct logtrail **list, const char *app, const char *stream)
+{
+	struct logtrail *t;
+
+	for (t = *list; t; t = t->next)
+		if (strcmp(t->stream, stream) == 0 && strcmp(t->app, app) == 0)
+			return t;
+	t = mem_calloc(1, sizeof(*t));
+	if (!t)
+		return NULL;
+	t->app = mem_strdup(app);
+	if (!t->app) {
+		mem_free(t);
+		return NULL;
+	}
+	(void)snprintf(t->stream, sizeof(t->stream), "%s", stream);
+	t->next = *list;
+	*list = t;
+	return t;
+}
+
+void
+logtrail_clear(struct logtrail *t)
+{
+	t->len = 0;
+	t->is_seed = false;
+}
+
+void
+logtrail_add(struct logtrail *t, uint64_t hash, const char *time)
+{
+	if (strcmp(t->time, time) != 0) {
+		(void)snprintf(t->time, sizeof(t->time), "%s", time);
+		t->same_time = 0;
+	}
+	t->same_time++;
+	/* The first line may have been in the file already when the seed was read. */
+	if (t->is_seed)
+		logtrail_clear(t);
+	if (t->len == 2 * KEPT_LINES) {
+		memcpy(t->hashes, t->hashes + KEPT_LINES, KEPT_LINES * sizeof(*t->hashes));
+		t->len = KEPT_LINES;
+	}
+	if (ARRAY_RESERVE(t->hashes, t->cap, t->len + 1) < 0)
+		logtrail_clear(t);
+	else
+		t->hashes[t->len++] = hash;
+}
+
+void
+logtrail_note_record(struct logtrail **list, const json_t *record)
+{
+	const char *app = text_of(record, "app"), *text = text_of(record, "line");
+	const char *const streams[] = {text_of(record, "stream"), ""};
+	uint64_t hash = logtrail_hash(text, strlen(text));
+
+	for (size_t i = 0; i < sizeof(streams) / sizeof(*streams); i++) {
+		struct logtrail *t = logtrail_get(list, app, streams[i]);
+
+		if (t)
+			logtrail_add(t, hash, text_of(record, "time"));
+	}
+	if (logline_needs_file(record))
+		for (struct logtrail *t = *list; t; t = t->next)
+			if (strcmp(t->app, app) == 0)
+				logtrail_clear(t);
+}
+
+void
+logtrail_free(struct logtrail *list)
+{
+	struct logtrail *next;
+
+	for (struct logtrail *t = list; t; t = next) {
+		next = t->next;
+		mem_free(t->hashes);
+		mem_free(t->app);
+		mem_free(t);
+	}
+}
