@@ -161,6 +161,8 @@ START_TEST(worker_says_what_systemd_services_say)
 	ck_assert(m.ready && !m.stopping && !m.reloading && !m.watchdog && !m.watchdog_trigger);
 	ck_assert_str_eq(m.status, "warm");
 	ck_assert_uint_eq(m.extend_us, 5000000);
+	m = SAY("READY=1\0");
+	ck_assert(m.ready);
 	m = SAY("STOPPING=1");
 	ck_assert(m.stopping && !m.ready);
 	m = SAY("RELOADING=1\nWATCHDOG=1");
@@ -205,7 +207,7 @@ START_TEST(unknown_and_broken_lines_are_skipped)
 {
 	struct notify_message m =
 	    SAY("READY=0\nREADY=11\nready=1\nX\n\n=\nEXTEND_TIMEOUT_USEC=-1\n"
-	        "EXTEND_TIMEOUT_USEC=99999999999999999999999999\nSTOPPING=1\0");
+	        "EXTEND_TIMEOUT_USEC=99999999999999999999999999\nSTOPPING=1\0\0");
 
 	ck_assert(!m.ready && !m.stopping);
 	ck_assert_uint_eq(m.extend_us, 0);
