@@ -17,6 +17,7 @@
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
+#include "broodd/worker/mark.h"
 #include "broodd/worker/oomwatch.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
@@ -223,9 +224,27 @@ groups_kill(const struct proc *p)
 	char name[NAME_ROOM];
 
 	name_of(p, name);
-	if (p->loop->process->group)
+	if (p->loop->process->group && !mark_app_spares(p->loop, p->app))
 		(void)cgroup_kill(
 		    p->loop->process->group, name); /* the signal goes to the process group, too */
+}
+
+/* Removes the groups that only detached processes had kept, once those have ended. */
+static void
+remove_abandoned(struct loop *l, const char *path, const char *app)
+{
+	DIR *dir = path ? opendir(path) : NULL;
+	char prefix[NAME_ROOM];
+	struct dirent *entry;
+
+	if (!dir)
+		return;
+	(void)snprintf(prefix, sizeof(prefix), "%s@%s@", l->options.name, app);
+	while ((entry = readdir(dir)))
+		if (word_begins(entry->d_name, prefix) &&
+		    !procs_find(l, (worker_id)strtoul(entry->d_name + strlen(prefix), NULL, 10)))
+			(void)cgroup_remove(path, entry->d_name);
+	(void)closedir(dir);
 }
 
 void
@@ -236,7 +255,11 @@ groups_close(struct proc *p)
 
 	oomwatch_remove(p);
 	name_of(p, name);
-	if (dir && cgroup_remove(dir, name) == -EBUSY) {
+	if (mark_app_spares(p->loop, p->app)) {
+		remove_abandoned(p->loop, dir, p->app);
+		remove_abandoned(p->loop, p->loop->process->cpu_group, p->app);
+	}
+	if (dir && cgroup_remove(dir, name) == -EBUSY && !mark_app_spares(p->loop, p->app)) {
 		(void)cgroup_kill(dir, name);
 		(void)cgroup_remove(dir, name);
 	}

@@ -31,9 +31,10 @@ bool groups_read_memory(const struct proc *p, struct cgroup_memory_events *ret);
 int groups_watch_memory(const struct proc *p, int inotify_fd);
 /* Returns how long max_cpu has throttled the worker, in milliseconds. */
 uint64_t groups_read_throttled_ms(const struct proc *p);
-/* Kills all processes of the worker at once. */
+/* Kills all processes of the worker at once. Does nothing with `stop_detached = no`. */
 void groups_kill(const struct proc *p);
-/* The worker has ended with all that it started: removes its group, and kills what is in it in spite of that. */
+/* The worker has ended with all that it started: removes its group, and kills what is in it in spite of that.
+ * With `stop_detached = no`, the group stays while it has processes. */
 void groups_close(struct proc *p);
 /* Finds the worker of this instance, living or not, whose group the process is in. app has room for 49 bytes.
  * Returns its id, or 0. */

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
@@ -16,6 +17,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"
+#include "broodd/worker/process.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
@@ -143,6 +145,43 @@ mark_read(const struct loop *l, pid_t pid, struct mark *ret)
 		return false;
 	ret->may_be_forged = confine_is_marked(pid);
 	return true;
+}
+
+bool
+mark_app_spares(const struct loop *l, const char *app)
+{
+	const struct conf_app *conf = l->conf ? conf_find_app(l->conf, app) : NULL;
+
+	return conf && !conf->stop_detached;
+}
+
+/* Returns the pid of the worker that the process descends from, or 0 if that is not known. */
+static pid_t
+find_worker_pid(struct loop *l, pid_t pid, const struct mark *m)
+{
+	const struct proc *p = m->worker ? procs_find(l, m->worker) : NULL;
+	struct mark told = {0};
+
+	if (p)
+		return p->pid;
+	/* A control group does not tell the pid. */
+	return m->pid == 0 && read_environment(l, pid, &told) ? told.pid : m->pid;
+}
+
+bool
+mark_is_spared(struct loop *l, pid_t pid, const struct mark *m)
+{
+	pid_t worker;
+
+	if (!m->is_of_instance || !mark_app_spares(l, m->app))
+		return false;
+	worker = find_worker_pid(l, pid, m);
+	/* This master stopped the session of a worker before it forgot that worker. What a killed master
+	 * has left behind may be the worker itself. */
+	if (worker == 0)
+		return proc_parent(pid) == getpid();
+	/* A worker on a terminal leads only its process group. */
+	return getsid(pid) != worker && getpgid(pid) != worker;
 }
 
 /* `brood run` becomes a master without executing another file, but all masters set their title. */

@@ -27,6 +27,11 @@ struct mark {
  * environment can't be read. */
 bool mark_read(const struct loop *l, pid_t pid, struct mark *ret);
 
+/* Returns true if the app has `stop_detached = no`. */
+bool mark_app_spares(const struct loop *l, const char *app);
+/* Returns true if the process with the mark m has left its worker's session, and its app spares it. */
+bool mark_is_spared(struct loop *l, pid_t pid, const struct mark *m);
+
 /* Returns true if process pid is a master of its own, or one of the helpers that a master starts. */
 bool mark_is_master(pid_t pid);
 /* Returns true if process pid, a descendant of that worker, is another master or belongs to one. */

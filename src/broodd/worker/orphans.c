@@ -94,7 +94,7 @@ add(void *arg, pid_t pid)
 	struct mark m;
 
 	if (x->len == ORPHANS_MAX || !mark_read(x->l, pid, &m) || !m.is_of_instance ||
-	    belongs_to_worker(x->l, pid, &m))
+	    belongs_to_worker(x->l, pid, &m) || mark_is_spared(x->l, pid, &m))
 		return;
 	/* A worker of the old master may have started brood. */
 	if (is_above(pid, us) || is_above(us, pid))

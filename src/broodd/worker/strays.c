@@ -299,6 +299,8 @@ sort_out(struct loop *l, pid_t pid)
 		r = find_remains(l, getpgid(pid), 0);
 	if (!r && (is_zombie(pid) || is_independent(l, pid) || !mark_read(l, pid, &m)))
 		return;
+	if (!r && mark_is_spared(l, pid, &m))
+		return;
 	if (!r)
 		r = find_remains(l, m.pid, m.worker);
 	if (kill(pid, 0) != 0)
@@ -319,6 +321,8 @@ find_foreign_remains(struct loop *l, pid_t pid)
 	struct mark m;
 
 	if (!mark_read(l, pid, &m) || !m.is_of_instance || !(p = procs_find(l, m.worker)))
+		return NULL;
+	if (mark_is_spared(l, pid, &m))
 		return NULL;
 	return p->foreign && !proc_has_ended(pid) ? p->remains : NULL;
 }
@@ -399,7 +403,9 @@ is_ours_to_kill(struct loop *l, pid_t pid)
 	/* After `exec > >(tee log); exec brood run`, tee is a child, and has yet to read the last lines. */
 	if (proc_is_piped(getpid(), pid))
 		return false;
-	return getpid() != 1 || procs_is_worker(l, pid) || mark_read(l, pid, &m);
+	if (procs_is_worker(l, pid))
+		return true;
+	return mark_read(l, pid, &m) ? !mark_is_spared(l, pid, &m) : getpid() != 1;
 }
 
 unsigned

@@ -6,6 +6,7 @@
  * processes that an ended worker leaves behind are stopped like a worker: they get the signals of
  * ACTION_SIGNAL, and EVENT_GONE tells the core when none is left. Only the uppermost processes get
  * the stop signal. When one of them ends, its children become strays and get the signal then.
+ * With `stop_detached = no`, a process outside the worker's session is no stray.
  */
 #ifndef BROOD_PROCESS_STRAYS_H
 #define BROOD_PROCESS_STRAYS_H
