@@ -115,10 +115,10 @@ fake_node() {
 	PATH=$top_builddir:$(path_of) brood import pm2 process.json > out.conf 2> notes
 	is_read
 	has "[app:worker]" "workers = auto-1" "take = node" "restart_delay = 100ms" "restart_delay_max = 15s" \
-		"no_restart_codes = 0,143" "METRICS_PORT = 9100" "QUEUES = mail,push"
-	has "[app:ws]" 'command = node --enable-source-maps ws.js --port 8081 --title "live feed"' "METRICS_PORT = 920%(slot)" \
+		"no_restart_codes = 0,143" "METRICS_PORT = %(slot+9100)" "QUEUES = mail,push"
+	has "[app:ws]" 'command = node --enable-source-maps ws.js --port 8081 --title "live feed"' "METRICS_PORT = %(slot+9200)" \
 		"INSTANCE_ID = %(slot)" 'NODE_APP_INSTANCE = ""'
-	noted "worker: increment_var"
+	noted
 }
 
 @test "YAML takes a reader, and what to do without is said" {
@@ -184,14 +184,14 @@ END
 	import Procfile
 	is_read
 	has "[app:web]" "directory = $T" 'command = sh -c "exec bundle exec puma -C config/puma.rb -p $PORT"' \
-		"listen = 127.0.0.1:5000" "take = bind" "dotenv = $T/.env"
+		"PORT = 5000" 'release = sh -c "bundle exec rake db:migrate"' "dotenv = $T/.env"
 	has "[app:api]" "directory = $T/backend" 'command = node server.js --name "the api"' \
 		"NODE_ENV = production" "PORT = 5100"
 	has "[app:worker]" "command = bundle exec sidekiq -q mail" "QUEUES = mail,push" "workers = 1"
 	has "[app:clock]" 'command = sh -c "exec python3 clock.py >> log/clock.log 2>&1"'
 	has "[app:logs]" 'command = sh -c "tail -F log/a.log | grep --line-buffered ERROR"'
-	run ! grep -q migrate "$T/out.conf"
-	noted "web: command" "web: listen" "clock: command" "logs: command" release
+	run ! grep -q '^listen' "$T/out.conf"
+	noted "web: command" "clock: command" "logs: command"
 	# by another name, from elsewhere
 	mkdir elsewhere
 	(cd elsewhere && import Procfile ../Procfile)
@@ -211,7 +211,7 @@ END
 	has "[app:tunnel-81]" "[app:tunnel-82]" "command = /usr/bin/ssh -N -L 8082:db:5432 bastion" \
 		"autostart = no" "log = inherit"
 	has "[app:php]" "listen = unix:/run/php-php.sock?mode=0660" "take = stdin" "workers = 5"
-	has "[app:node]" "command = node $T/conf.d/../server.js --host=$(uname -n)" "take = node" \
+	has "[app:node]" "command = node $T/conf.d/../server.js --host=$(uname -n)" "node_primary = yes" \
 		'TOKEN = ${TOKEN_OF_NODE:-}'
 	grep -q "^note: supervisord.conf:43: site: stdout_logfile: " notes
 	run ! grep -q "^restart_limit" out.conf
@@ -479,6 +479,7 @@ END
 command=python3 -B server.py
 environment=PORT="$PORT"
 autorestart=true
+brood.handover=beside
 END
 	import supervisord supervisord.conf
 	start_import
@@ -667,9 +668,11 @@ END
 	run -0 ctl shutdown
 }
 
-@test "a Procfile.dev whose web line names its own port" {
+@test "a Procfile.dev whose web line ignores PORT is served, after its release line" {
 	need python3
-	echo "web: python3 -m http.server $PORT -b 127.0.0.1" > Procfile.dev
+	echo "import runpy, sys; sys.argv[1:] = ['$PORT', '-b', '127.0.0.1']; open('migrated')
+runpy.run_module('http.server', run_name='__main__')" > shop.py
+	printf '%s\n' 'web: python3 shop.py' 'release: touch migrated' > Procfile.dev
 	import Procfile.dev
 	WEB_CONCURRENCY=2 start_import
 	answers

@@ -85,3 +85,15 @@ END
 	[ ! -e ran ]
 	brood shutdown --all
 }
+
+@test "a unit is refused if it would lose its root directory or its network limits" {
+	for line in RootDirectory=/srv/jail PrivateNetwork=yes IPAddressDeny=any; do
+		printf '[Service]\nExecStart=/bin/true\n%s\n' "$line" > a.service
+		run -78 brood import systemd ./a.service -o a.conf
+		[[ $output == *"a.service:3: brood cannot enforce ${line%=*}="* && ! -e a.conf ]]
+	done
+	sed -i '$d' a.service
+	printf '[Socket]\nListenStream=8000\nBindToDevice=lo\n' > a.socket
+	run -78 brood import systemd ./a.service
+	[[ $output == *"a.socket:3: brood cannot enforce BindToDevice="* ]]
+}

@@ -82,3 +82,78 @@ END
 	start_master
 	log_has 'copies.*mode = single'
 }
+
+# start_pm2_script FIELDS: imports and starts an app that runs job.sh
+start_pm2_script() {
+	echo "{apps: [{script: 'job.sh', $1}]}" > ecosystem.json
+	brood import ecosystem.json -o imported.conf
+	write_conf < imported.conf
+	start_master_unready
+}
+
+has_lines() {
+	[ -e "$1" ] && [ "$(wc -l < "$1")" = "$2" ]
+}
+
+@test "increment_var counts from any number" {
+	echo 'echo "$N" >> seen; exec sleep 1000' > job.sh
+	start_pm2_script 'instances: 3, increment_var: "N", env: {N: 3009}'
+	retry_until 30 has_lines seen 3
+	[ "$(sort seen | xargs)" = '3009 3010 3011' ]
+	stop_master
+}
+
+@test "with treekill: false, only a detached process outlives a restart, a kill and the master" {
+	need setsid
+	cat > job.sh <<- 'END'
+		setsid sh -c 'echo $$ >> detached; exec sleep 300' > /dev/null 2>&1 &
+		sleep 300 &
+		echo $! >> attached
+		trap '' INT
+		wait
+	END
+	start_pm2_script 'treekill: false, kill_timeout: 200'
+	retry_until 30 has_lines detached 1
+	PIDS+=("$(< detached)")
+	ctl restart job
+	retry_until 30 has_lines detached 2
+	PIDS+=("$(tail -n 1 detached)")
+	stop_master
+	for pid in $(< attached); do
+		ended "$pid"
+	done
+	for pid in $(< detached); do
+		run ! ended "$pid"
+	done
+}
+
+@test "out_file is written beside log_file, as JSON if log_type says so" {
+	need jq
+	echo 'echo one; echo two >&2; exec sleep 1000' > job.sh
+	start_pm2_script 'out_file: "out.log", log_file: "all.log", log_type: "json"'
+	retry_until 30 has_lines all.log 2
+	retry_until 30 has_lines out.log 1
+	[ "$(jq -r .message out.log; jq -r .message all.log | sort)" = $'one\none\ntwo' ]
+	stop_master
+}
+
+@test "stdout_syslog sends standard output to syslog as well as to its file" {
+	need python3
+	export BROOD_LOG_SOCKET=$T/daemon.sock # never that of the machine
+	spawn python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+while True:
+    print(s.recv(65536), file=open("heard", "a"), flush=True)' "$BROOD_LOG_SOCKET"
+	retry_until 30 test -S "$BROOD_LOG_SOCKET"
+	start_imported <<- END
+		[program:job]
+		command=sh -c "echo secret >&2; while :; do echo hello; sleep 0.1; done"
+		stdout_logfile=$T/out.log
+		stdout_syslog=true
+	END
+	retry_until 30 grep -s "job\[[0-9]*\]: hello'" heard
+	retry_until 30 grep -sx hello out.log
+	run -1 grep secret heard
+	stop_master
+}

@@ -274,14 +274,6 @@ plans() {
 	workers_are worker=0 queue=1
 }
 
-@test "startretries draws a note only where brood would not retry" {
-	program ignored autorestart=false startsecs=1 startretries=10 && program retried startsecs=1 startretries=10
-	program instant autorestart=false startretries=10 && program never autorestart=false startsecs=1 startretries=0
-	run -0 brood apply --dry-run "$F"
-	[ "$(grep -c startretries <<< "$output")" = 1 ]
-	[[ $output == *"ignored: startretries: is ignored"* && $output != *"(also"* ]]
-}
-
 @test "a program's log file has bare lines, unless it asks for a prefix" {
 	local talk='command=sh -c "echo hello; exec sleep 1000"'
 
@@ -389,9 +381,8 @@ plans() {
 }
 
 @test "hints name brood.KEY, and brood.ready keeps a bad release out" {
-	write_server brood.ready=http:/
-	run -0 brood apply "$F"
-	[[ $output == *brood.mode=single* && $output != *--single* ]]
+	write_server brood.ready=http:/ brood.handover=beside
+	brood apply "$F"
 	echo bad > version && echo brood.ready_timeout=2s >> conf.d/web.conf
 	run -1 brood apply "$F"
 	[ "$(curl -s "127.0.0.1:$PORT")" = one ]

@@ -779,7 +779,7 @@ static const struct {
     /* readiness */
     {"script: 'server.js', instances: 2, wait_ready: true",
         "ready = channel\nready_timeout = 3s\nready_assumed = yes\n" CLUSTER},
-    {"script: 'server.js', wait_ready: true", "ready = channel\ntake = node\n" FORK},
+    {"script: 'server.js', wait_ready: true", "ready = channel\ntake = fds\nnode_primary = yes\n" FORK},
     {"script: 'x.py', wait_ready: true", FORK "!ready =\nnote wait_ready"},
     {"script: 'server.js', min_uptime: 5000", "ready = uptime:5s"},
     {"script: 'server.js', min_uptime: '2m'", "ready = uptime:2m\nready_timeout = 3m"},
@@ -791,13 +791,13 @@ static const struct {
     {"script: 'server.js', wait_ready: true, listenTimeout: 90000", "ready_timeout = 90s\nnotes 0"},
     /* stopping and restarting */
     {"script: 'server.js', kill_timeout: 3000", "stop_timeout = 3s"},
-    {"script: 'server.js'", "stop_timeout = 1600ms"},
+    {"script: 'server.js'", "stop_timeout = 1600ms\nabort_signal = KILL"},
     {"script: 'server.js', instances: 2", "!stop_timeout = 1600ms"},
     {"script: 'server.js', kill_timeout: '3000'", "stop_timeout = 3s"},
     {"script: 'server.js', killTimeout: 999999999999", "stop_timeout = 24h"},
     {"script: 'server.js', shutdown_with_message: true", "take = node\ncompat = pm2\nnotes 0"},
     {"script: 'x.py', shutdown_with_message: true", "note shutdown_with_message"},
-    {"script: 'server.js', treekill: false", "!stop_group = yes\nnote treekill"},
+    {"script: 'server.js', treekill: false", "!stop_group = yes\nstop_detached = no\nnotes 0"},
     {"script: 'server.js'", "stop_group = yes"},
     {"script: 'server.js', autorestart: false", "restart = never"},
     {"script: 'server.js', autorestart: true", "!restart = never"},
@@ -805,9 +805,11 @@ static const struct {
     {"script: 'server.js', stop_exit_codes: 3", "no_restart_codes = 3"},
     {"script: 'server.js', stop_exit_codes: [1, 400]",
         "no_restart_codes = 1\nnote stop_exit_codes"},
-    {"script: 'server.js', max_restarts: 10", "!restart_limit = 10/3m\nnotes 0"},
+    {"script: 'server.js', max_restarts: 10",
+        "!restart_limit = 10/3m\nstart_period = 1s\nstart_retries = 9\nnotes 0"},
+    {"script: 'server.js', max_restarts: 10, autorestart: false", "!start_period = 1s"},
     {"script: 'server.js', max_restarts: 99999", "restart_limit = none"},
-    {"script: 'server.js', max_restarts: 0", "!restart = never"},
+    {"script: 'server.js', max_restarts: 0", "!restart = never\ncrash_limit = 1/1s"},
     {"script: 'server.js', restart_delay: 4000",
         "restart_delay = 4s\nrestart_delay_max = 4s\ncrash_burst = 0\nrestart_limit = none"},
     {"script: 'server.js', restart_delay: 4000, min_uptime: 5000",
@@ -821,13 +823,18 @@ static const struct {
     {"script: 'server.js', output: '/var/log/o', error: '/var/log/e'",
         "log = file:/var/log/o\nlog_err = file:/var/log/e\nnotes 0"},
     {"script: 'server.js', out_file: '/o', error_file: '/e', log_file: '/all'",
-        "log = file:/o\nlog_err = file:/e\nnote log_file\nnotes 1"},
+        "log = file:/o\nlog_err = file:/e\nlog_copy = /all\nnotes 0"},
+    {"script: 'server.js', error_file: '/e', log_file: '/all'",
+        "log = file:/all\nlog_err = file:/e\nlog_copy = /all\nnotes 0"},
+    {"script: 'server.js', out_file: '/dev/null', log_file: '/all'",
+        "log = file:/all\n!log_copy = /all\nnotes 0"},
     {"script: 'server.js', out_file: '/dev/null'", "log = none\nlog_err = inherit"},
     {"script: 'server.js', out_file: '/var/log/o', error_file: '/var/log/o'",
         "log = file:/var/log/o\nnotes 0"},
     {"script: 'server.js', err_file: '/var/log/e'", "log_err = file:/var/log/e"},
     {"script: 'server.js', log_file: '~/all.log', out_file: '/var/log/o'",
-        "log = file:/home/me/all.log\nlog_mkdir = yes\nnote out_file"},
+        "log = file:/var/log/o\nlog_err = file:/home/me/all.log\nlog_copy = /home/me/all.log\n"
+        "log_mkdir = yes\nnotes 0"},
     {"script: 'server.js', out_file: '/dev/null', error_file: 'NULL'", "log = none"},
     {"script: 'server.js', out_file: '/dev/null', error_file: '/var/log/e'",
         "log = none\nlog_err = file:/var/log/e"},
@@ -839,7 +846,7 @@ static const struct {
     {"script: 'server.js', out_file: '/dev/stdout'", "!log_lines = raw"},
     {"script: 'server.js', log: true, merge_logs: true", "notes 0"},
     {"script: 'server.js', time: true", "log_time = local\nnotes 0"},
-    {"script: 'server.js', log_type: 'json'", "note log_type"},
+    {"script: 'server.js', log_type: 'json', out_file: '/o'", "log_lines = json\nnote log_type"},
     {"script: 'server.js', log_date_format: 'YYYY'", "log_time = local\nnotes 0"},
     /* environment and user */
     {"script: 'server.js', env: {A: 1, B: 'x y', C: true, D: null, E: {a: [1]}, F: 1.5}",
@@ -857,13 +864,15 @@ static const struct {
     {"script: 'server.js', instance_var: 'NODE_APP_INSTANCE'", "!NODE_APP_INSTANCE = \"\""},
     {"script: 'server.js', increment_var: 'P', instances: 2", "P = %(slot)"},
     {"script: 'server.js', increment_var: 'PORT', instances: 4, env: {PORT: 3000}",
-        "PORT = 300%(slot)\nnotes 0"},
+        "PORT = %(slot+3000)\nnotes 0"},
     {"script: 'server.js', increment_var: 'PORT', instances: 4, port: '3010'",
-        "PORT = 301%(slot)\nnotes 0"},
+        "PORT = %(slot+3010)\nnotes 0"},
     {"script: 'server.js', increment_var: 'PORT', instances: 20, env: {PORT: 3000}",
-        "PORT = 3000\nnote increment_var"},
+        "PORT = %(slot+3000)\nnotes 0"},
     {"script: 'server.js', increment_var: 'PORT', instances: 4, env: {PORT: 3001}",
-        "PORT = 3001\nnote increment_var"},
+        "PORT = %(slot+3001)\nnotes 0"},
+    {"script: 'server.js', increment_var: 'N', env: {N: -1}", "N = -1\nnote increment_var"},
+    {"script: 'server.js', env: {A: '%(slot+1)'}", "A = %%(slot+1)"},
     {"script: 'server.js', uid: 'www-data', gid: 33", "user = www-data\ngroup = 33"},
     {"script: 'server.js', user: 'me'", "user = me"},
     {"script: 'server.js', uid: 0", "user = 0"},
@@ -1016,15 +1025,13 @@ static const struct {
 } procfiles[] = {
     {"web: node server.js\n",
         "[app:web]\ncommand = node server.js\ndirectory = /srv/app\n"
-        "listen = 127.0.0.1:${PORT:-5000}\ntake = node\ninherit_env = yes\n!workers = 1\n"
-        "no_new_privs = no\nnotes 0"},
-    {"web: gunicorn -w 1 x:app", "take = fds\nnotes 0"},
-    {"web: bundle exec puma", "command = bundle exec puma\ntake = bind\nnote listen"},
-    {"web: uvicorn x:app", "take = bind\nnote listen"},
-    {"web: bin/rails server -p 3000", "!take = bind\n!listen = 127.0.0.1:${PORT:-5000}\nnotes 0"},
-    {"web: gunicorn -b 0.0.0.0:8000 x:app", "!take = fds\nnotes 0"},
-    {"web: gunicorn --timeout 3000 x:app", "take = fds"},
-    {"web: PORT=3000 node server.js", "listen = 127.0.0.1:3000\nPORT = 3000"},
+        "PORT = ${PORT:-5000}\n!listen = 127.0.0.1:${PORT:-5000}\ntake = node\n"
+        "inherit_env = yes\n!workers = 1\nno_new_privs = no\nabort_signal = KILL\nnotes 0"},
+    {"web: gunicorn -w 1 x:app", "!take = fds\nhandover = auto\nnotes 0"},
+    {"web: bundle exec puma", "command = bundle exec puma\n!take = bind\nnotes 0"},
+    {"web: bin/rails server -p 3000", "!take = bind\nPORT = ${PORT:-5000}\nnotes 0"},
+    {"web: PORT=3000 node server.js", "!listen = 127.0.0.1:3000\nPORT = 3000"},
+    {"web: npm run shell", "command = npm run shell\nworkers = 1\nnode_primary = yes\n!take = fds"},
     {"web: node server.js -p $PORT",
         "command = sh -c \"exec node server.js -p $PORT\"\ntake = node\nnote command"},
     {"web: npm start\r\n", "command = node_modules/.bin/next start -p 3000\ntake = node"},
@@ -1033,9 +1040,9 @@ static const struct {
         "command = node server.js --x\ntake = node\nnotes 0"},
     {"web: pm2-runtime start ecosystem.config.js", "note command"},
     {"web: /opt/hadoop/bin/yarn resourcemanager",
-        "command = /opt/hadoop/bin/yarn resourcemanager\nnote command"},
+        "command = /opt/hadoop/bin/yarn resourcemanager\n!take = node"},
     {"web: cd /opt/hadoop && bin/yarn resourcemanager",
-        "command = bin/yarn resourcemanager\n!take = node\nnote listen\nnotes 1"},
+        "command = bin/yarn resourcemanager\n!take = node\nnotes 0"},
     {"web: ./migrate && node server.js", "workers = 1"},
     {"web: ./migrate; node server.js", "workers = 1"},
     {"web: bin/start.sh", "workers = 1"},
@@ -1049,20 +1056,19 @@ static const struct {
     {"w: a -p $PORT", "PORT = ${PORT:-5000}\nnote command"},
     /* foreman's ports */
     {"a: x\nweb: node server.js\nb: y",
-        "listen = 127.0.0.1:5100\nPORT = 5100\nPORT = 5200\nnotes 0"},
-    {"release: x\nweb: node server.js", "listen = 127.0.0.1:5100"},
-    {"web: gunicorn x:app --bind 0.0.0.0:$PORT", "listen = 0.0.0.0:${PORT:-5000}"},
-    {"web: gunicorn x:app -b [::]:$PORT", "listen = *:${PORT:-5000}"},
+        "PORT = 5100\nPORT = 5200\nnotes 0"},
+    {"release: x\nweb: node server.js", "PORT = 5100"},
     {"web: gunicorn x:app --workers 4", "workers = 1\nnotes 0"},
     {"web: gunicorn x:app -w4", "workers = 1"},
     {"web: gunicorn x:app --workers=1", "!workers = 1"},
     {"w: java \\\n  -jar \\\r\n a.jar\nx: y", "command = java -jar a.jar\n[app:x]\nnotes 1"},
     {"w: java \\", "note command"},
     {"w: a 'b", "command = /bin/false\nnote command"},
-    {"w: x\nrelease: rake db:migrate\n", "note \n!command = rake db:migrate\nnotes 1"},
+    {"w: x\nrelease: rake db:migrate\n",
+        "release = sh -c \"rake db:migrate\"\n![app:release]\nnotes 0"},
+    {"release: x\nw: y\nweb: cd sub && ./run", "release = sh -c \"cd /srv/app || exit; x\""},
     {"# a comment\n\nw:x\nno line\nbad name: y\n", "[app:w]\ncommand = x\nnotes 2"},
     {"w: x\nw: y\n", "[app:w]\n[app:w-2]\nnote name"},
-    {"web: PORT=80 node a.js\nweb: PORT=80 node b.js", "note listen"},
     {"css: tailwindcss -i a.css --watch", "stdin = open"},
     {"css: rails tailwindcss:watch", "stdin = open"},
     {"js: cd sub; node_modules/.bin/esbuild a.js --watch | tee log", "stdin = open"},
@@ -1102,15 +1108,15 @@ START_TEST(the_env_file_of_a_procfile_is_used_whatever_is_in_it)
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct result r;
-		char listen[64];
+		char port[64];
 
 		env_file = rows[i].env;
 		r = import("Procfile", "web: node server.js", NULL);
 		ck_assert_int_eq(r.code, 0);
 		ck_assert(has_line(r.config.data, "dotenv = /srv/app/.env"));
 		ck_assert_uint_eq(r.notes_len, rows[i].notes);
-		(void)snprintf(listen, sizeof(listen), "listen = 127.0.0.1:%s", rows[i].port);
-		ck_assert_msg(has_line(r.config.data, listen), "%s", r.config.data);
+		(void)snprintf(port, sizeof(port), "PORT = %s", rows[i].port);
+		ck_assert_msg(has_line(r.config.data, port), "%s", r.config.data);
 		result_free(&r);
 	}
 	env_file = NULL;
@@ -1124,9 +1130,12 @@ static const struct {
 } programs[] = {
     {"command=/bin/cat",
         "[app:p]\ncommand = /bin/cat\nworkers = 1\n!ready =\nrestart = on-failure\n"
-        "handover = auto\n!max_surge = 0\ninherit_env = yes\nnotes 0"},
+        "handover = after\n!max_surge = 0\ninherit_env = yes\nabort_signal = KILL\nnotes 0"},
     {"command=/bin/x \"a b\" 'c d' e\\ f", "command = /bin/x \"a b\" \"c d\" \"e f\""},
-    {"command : node server.js", "take = node\n!handover\n!ready = uptime:1s"},
+    {"command : node server.js",
+        "node_primary = yes\n!take = node\nhandover = after\n!ready = uptime:1s"},
+    {"command=node server.js\nbrood.take=node\nbrood.handover=beside",
+        "!node_primary = yes\ntake = node\nhandover = beside"},
     {"command = node server.js\nstartsecs = 3", "ready = uptime:3s"},
     {"COMMAND=/bin/x ; comment", "command = /bin/x"},
     {"command=/bin/x # comment", "command = /bin/x"},
@@ -1182,7 +1191,16 @@ static const struct {
     {"command=/bin/x\nstartsecs=0\nautorestart=false", "!ready = uptime:0s"},
     {"command=/bin/x\nstartsecs=90", "ready = uptime:90s\nready_timeout = 150s"},
     {"command=/bin/x\nstartretries=3", "!restart_limit = 4/1m\nnotes 0"},
-    {"command=/bin/x\nstartretries=0", "!restart_limit = 1/1m"},
+    {"command=/bin/x\nstartretries=0", "!restart_limit = 1/1m\nstart_period = 1s\nstart_retries = 0"},
+    {"command=/bin/x\nautorestart=false", "start_period = 1s\nstart_retries = 3\nrestart_delay = 1s"},
+    {"command=/bin/x\nautorestart=false\nstartsecs=5\nstartretries=9",
+        "start_period = 5s\nstart_retries = 9\nnotes 0"},
+    {"command=/bin/x\nautorestart=false\nstartsecs=0", "!start_retries = 3"},
+    {"command=/bin/x\nstdout_syslog=true\nstdout_logfile=/var/log/o",
+        "log = file:/var/log/o\nlog_syslog = out\nnotes 0"},
+    {"command=/bin/x\nstdout_syslog=true\nredirect_stderr=true", "log_syslog = both"},
+    {"command=/bin/x\nstdout_syslog=true\nstdout_logfile=NONE\nstderr_syslog=true",
+        "log = syslog\nlog_err = inherit\nlog_syslog = err"},
     {"command=/bin/x\nstartretries=100000", "restart_limit = none\nnotes 0"},
     {"command=/bin/x\nstopsignal=QUIT\nstopwaitsecs=60", "stop_signal = QUIT\nstop_timeout = 60s"},
     {"command=/bin/x", "stop_timeout = 10s"},
@@ -1236,7 +1254,7 @@ static const struct {
         "log = file:/var/log/0\nnote stdout_logfile"},
     {"command=/bin/x\npriority=x\nserverurl=AUTO\nstdout_syslog=true\nstdout_events_enabled=true\n"
      "stdout_capture_maxbytes=1MB\nwtf=1",
-        "note priority\nnote serverurl\nnote stdout_syslog\nnote stdout_events_enabled\n"
+        "note priority\nnote serverurl\nnote stdout_events_enabled\n"
         "note stdout_capture_maxbytes\nnote wtf"},
     {"command=/bin/x\npriority=-10\nstdout_syslog=false\nstdout_capture_maxbytes=0", "notes 0"},
     {"command=/bin/x\ncommand=/bin/y", "command = /bin/y"},
@@ -1267,13 +1285,13 @@ static const struct {
 	const char *text, *wanted;
 } sockets[] = {
     {"socket=unix:///run/%(program_name)s.sock",
-        "listen = unix:/run/f.sock?mode=0700\ntake = stdin\n!handover\nnotes 0"},
+        "listen = unix:/run/f.sock?mode=0700\ntake = stdin\nhandover = after\nnotes 0"},
     {"socket=unix:///run/x.sock\nuser=web", "listen = unix:/run/x.sock?mode=0700&owner=web"},
     {"socket=unix:///run/x.sock\nsocket_owner=a:b\nsocket_mode=0770\nsocket_backlog=64",
         "listen = unix:/run/x.sock?mode=0770&owner=a&group=b&backlog=64"},
     {"socket=tcp://127.0.0.1:9000\nsocket_backlog=64", "listen = 127.0.0.1:9000?backlog=64"},
     {"socket=tcp://localhost:9000", "listen = 127.0.0.1:9000\nnotes 0"},
-    {"socket=tcp://php.example:9000", "listen = *:9000\nnote socket"},
+    {"socket=tcp://php.example:9000", "!listen = *:9000\nnote socket"},
     {"socket=/run/x.sock", "!take = stdin\nnote socket"},
     {"socket=unix:///run/a?b", "!take = stdin\nnote socket"},
     {"numprocs=2", "!take = stdin\nnote socket"},
@@ -1431,6 +1449,9 @@ START_TEST(servers_of_an_ordinary_user_keep_their_port_in_a_reload)
 	/* brood opens the port, or Node asks for it. */
 	expect("Procfile", "web: node server.js\n", NULL, "no_new_privs = no");
 	expect("pm2", "{script: 'a.js'}", NULL, "no_new_privs = no");
+	/* A primary keeps sudo, and gives up its port for the time of a reload. */
+	expect("pm2", "{script: 'a.js', wait_ready: true}", NULL,
+	    "node_primary = yes\ntake = fds\nno_new_privs = no");
 	world.is_restricted = false;
 	expect("supervisord", "[program:a]\ncommand=python3 -m http.server\n", NULL,
 	    "no_new_privs = no");
@@ -1481,19 +1502,19 @@ static const struct {
 	const char *text, *direct, *imported;
 } direct_files[] = {
     {"{script: 'server.js'}", PRIMARY LOGS "take = fds\nstdin = open",
-        "!" PRIMARY "!" LOGS "!stdin = open"},
-    {"{script: 'server.js', instances: 1}", LOGS "!" PRIMARY "!stdin = open", "!" LOGS},
-    {"{script: 'server.js', wait_ready: true}", HELD, "take = node"},
-    {"{script: 'server.js', wait_ready: true, uid: 'ann'}", PRIMARY "take = node", ""},
+        PRIMARY LOGS "take = fds\nstdin = open"},
+    {"{script: 'server.js', instances: 1}", LOGS "!" PRIMARY "!stdin = open", LOGS},
+    {"{script: 'server.js', wait_ready: true}", HELD, HELD},
+    {"{script: 'server.js', wait_ready: true, uid: 'ann'}", HELD, ""},
     {"{script: 'server.js', shutdown_with_message: true}", "take = node\n!" PRIMARY, ""},
     {"{script: 'server.js', min_uptime: '1h'}", "ready = auto\nnotes 0", "ready = uptime:1h"},
     {"{script: 'server.js', min_uptime: '1m'}", "ready = uptime:1m", ""},
     {"{script: 'server.js', out_file: '/o', error_file: '/e', log_file: '/all'}",
-        "log = file:/o\nlog_err = file:/e\nlog_copy = /all\nnotes 0", "!log_copy = /all"},
+        "log = file:/o\nlog_err = file:/e\nlog_copy = /all\nnotes 0", "log_copy = /all"},
     {"{script: 'node server.js'}", PRIMARY "!" LOGS, ""},
     {"{" NPM "}", AS_IS "take = fds\n!" LOGS, UNWRAPPED},
     {"{" NPM ", exec_mode: 'cluster'}", UNWRAPPED "take = node\n!" LOGS, ""},
-    {"{" NPM ", wait_ready: true}", UNWRAPPED "take = node", ""},
+    {"{" NPM ", wait_ready: true}", UNWRAPPED HELD, ""},
     {"{script: 'pnpm', args: 'run deep'}", UNWRAPPED, ""}, /* it is not installed */
     {"{script: 'npm', args: 'run watch'}", UNWRAPPED PRIMARY "take = fds", UNWRAPPED},
     {"{script: 'npm', args: 'start', cwd: '/srv/env'}", "command = npm start", ""},
@@ -1513,18 +1534,18 @@ static const struct {
     {"{script: 'npm', args: 'run js', cwd: '/srv/nest'}", "command = node a.js", ""},
     {"{script: 'A=line node server.js', env: {A: 'file'}}", "A = line", "A = line"},
     {"{script: 'npm', args: 'run cross', instances: 2, env: {A: 2}}", "A = 1", "A = 1"},
-    {PROGRAM "npm run deep", AS_IS HELD, UNWRAPPED "take = node"},
+    {PROGRAM "npm run deep", AS_IS HELD, UNWRAPPED HELD},
     {PROGRAM "npm run watch", UNWRAPPED, UNWRAPPED},
-    {PROGRAM "npm run deep\nuser=ann", UNWRAPPED PRIMARY "take = node", ""},
-    {PROGRAM "npm run deep\n[supervisord]\nuser=ann", UNWRAPPED "take = node", ""},
-    {PROGRAM "npm run cross\nnumprocs=2\nenvironment=A=2", "A = 1\ntake = node", "A = 1"},
+    {PROGRAM "npm run deep\nuser=ann", AS_IS HELD, ""},
+    {PROGRAM "npm run deep\n[supervisord]\nuser=ann", AS_IS HELD, ""},
+    {PROGRAM "npm run cross\nnumprocs=2\nenvironment=A=2", "A = 1\n" HELD, "A = 1"},
     {PROGRAM "x %(ENV_NOTHING)s %(ENV_WORDS)s", "command = x a \"b c\"", "!command = x a \"b c\""},
     {PROGRAM "x %(ENV_NONE)s y", "command = x ${NONE:-} y", ""},
     {PROGRAM "x %(ENV_STAGE)s '%(ENV_WORDS)s'", "command = x ${STAGE} ${WORDS}", ""},
     {PROGRAM "x\nenvironment=C=%(ENV_WORDS)s, %(ENV_PAIRS)s", "A = 1\nB = 2\nC = ${WORDS}", "!A = 1"},
     {PROGRAM "x\nstdout_logfile=%(ENV_STREAM)s", "log = inherit", "log = file:${STREAM}"},
     {PROGRAM "x", "clean_exit_after = 1s\nshutdown_priority = 999\nshutdown_wait = no\nstdin = open",
-        "!clean_exit_after = 1s\n!shutdown_priority = 999\n!stdin = open"},
+        "clean_exit_after = 1s\n!shutdown_priority = 999\nstdin = open"},
     {PROGRAM "x\nstartsecs=1\npriority=-5\nstopwaitsecs=9",
         "!clean_exit_after = 1s\nshutdown_priority = -5\nshutdown_wait = yes", ""},
     {PROGRAM "x\npriority=5\n[group:g]\nprograms=a\npriority=7", "shutdown_priority = 7", ""},

@@ -366,7 +366,9 @@ static const struct {
     {"Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/x up\nExecStop=/bin/x down",
         "stop_command = /bin/x down"},
     {"Type=oneshot\nExecStart=/bin/x\nExecStop=/bin/x down", "note ExecStop"},
-    {"ExecStart=/bin/x\nKillMode=process", "note KillMode"},
+    {"ExecStart=/bin/x\nKillMode=process", "stop_detached = no\nnote KillMode"},
+    {"ExecStart=/bin/x\nPrivateNetwork=no", "abort_signal = KILL"},
+    {"ExecStart=/bin/x\nWatchdogSec=5", "!abort_signal = KILL"},
 
     /* restart */
     {"ExecStart=/bin/x", "restart = never\nnote Restart"},

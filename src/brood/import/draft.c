@@ -35,6 +35,7 @@ struct line {
 	struct str value;
 	unsigned source_line; /* of the setting that `from` begins with; 0 if unknown */
 	bool is_assigned; /* a variable that the command itself sets */
+	bool is_default; /* a variable that an environment file overrides */
 };
 
 struct draft_app {
@@ -135,6 +136,12 @@ draft_add_slot(struct str *text)
 }
 
 void
+draft_add_slot_plus(struct str *text, unsigned long long offset)
+{
+	str_addf(text, "%c%c%llu%c", HOLE_SLOT, HOLE_END, offset, HOLE_END);
+}
+
+void
 draft_add_variable(struct str *text, const char *name, const char *fallback)
 {
 	str_addf(text, "%c%s%s%s%c", HOLE_VARIABLE, name, fallback ? ":-" : "",
@@ -185,12 +192,26 @@ draft_is_value(const char *text, size_t len)
 static bool
 is_percent_special(const char *text)
 {
-	static const char *const names[] = {"(slot)", "(app)", "(generation)"};
+	static const char *const names[] = {"(slot)", "(slot+", "(app)", "(generation)"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (strncmp(text + 1, names[i], strlen(names[i])) == 0)
 			return true;
 	return text[1] == '%' || text[1] == HOLE_SLOT || text[1] == HOLE_VARIABLE;
+}
+
+/* text is at the hole of a slot. Returns the last byte of that hole. */
+static const char *
+add_slot_language(struct str *out, const char *text)
+{
+	const char *end = text[1] == HOLE_END ? strchr(text + 2, HOLE_END) : NULL;
+
+	if (!end) {
+		str_add(out, "%(slot)");
+		return text;
+	}
+	str_addf(out, "%%(slot+%.*s)", (int)(end - text - 2), text + 2);
+	return end;
 }
 
 /* text with its holes in the language of the file. Of a worker: % has a meaning, too. */
@@ -200,7 +221,7 @@ add_language(struct str *out, const char *text, bool of_worker)
 	for (; *text; text++) {
 		switch (*text) {
 		case HOLE_SLOT:
-			str_add(out, "%(slot)");
+			text = add_slot_language(out, text);
 			break;
 		case HOLE_VARIABLE:
 			str_add(out, "${");
@@ -498,6 +519,7 @@ set_variable(
 	if (!l)
 		goto out;
 	l->is_assigned = is_assigned;
+	l->is_default = false;
 	if (is_plain(&value) && value.data[0] != '"')
 		str_add_n(&l->value, value.data, value.len);
 	else
@@ -529,6 +551,17 @@ draft_env(struct draft *d, const struct about *at, const char *name, const char 
 {
 	if (!draft_is_assigned(at->app, name))
 		set_variable(d, at, name, text, false);
+}
+
+void
+draft_env_default(struct draft *d, const struct about *at, const char *name, const char *text)
+{
+	struct line *l;
+
+	draft_env(d, at, name, text);
+	l = at->app ? find_line(at->app->env, at->app->env_len, name) : NULL;
+	if (l)
+		l->is_default = !l->is_assigned;
 }
 
 void
@@ -861,7 +894,8 @@ add_lines(const struct line *lines, size_t len, struct str *out)
 		if (lines[i].from && (!from || strcmp(from, lines[i].from) != 0))
 			add_comment(out, "", "  ", lines[i].from);
 		from = lines[i].from;
-		str_addf(out, "%s = %s\n", lines[i].key, str_text(&lines[i].value));
+		str_addf(out, "%s %s %s\n", lines[i].key, lines[i].is_default ? "?=" : "=",
+		    str_text(&lines[i].value));
 	}
 }
 

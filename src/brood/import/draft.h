@@ -106,6 +106,8 @@ bool draft_listen(struct draft *d, const struct about *at, const char *from, con
 const char *draft_get_env(const struct draft_app *app, const char *name);
 /* Replaces a variable of that name. text may have holes. */
 void draft_env(struct draft *d, const struct about *at, const char *name, const char *text);
+/* Like draft_env(), but the app's environment files override the value. */
+void draft_env_default(struct draft *d, const struct about *at, const char *name, const char *text);
 /* Like draft_env(), for NAME=VALUE in a command. That is applied last, so draft_env() cannot replace it. */
 void draft_assign(struct draft *d, const struct about *at, const char *name, const char *text);
 bool draft_is_assigned(const struct draft_app *app, const char *name);
@@ -121,8 +123,9 @@ bool draft_has_note(const struct draft *d, const struct draft_app *app, const ch
 /* Returns true if the comment above one of the app's keys contains text. */
 bool draft_has_source(const struct draft_app *app, const char *text);
 
-/* Holes: the slot's number; ${name} (or ${name:-default}) of the master's environment. */
+/* Holes: the slot's number; that plus an offset; ${name} (or ${name:-default}) of the master's environment. */
 void draft_add_slot(struct str *text);
+void draft_add_slot_plus(struct str *text, unsigned long long offset);
 void draft_add_variable(struct str *text, const char *name, const char *fallback);
 /* If text begins with a variable's hole, sets ret_name and returns the hole's length. Otherwise returns 0. */
 size_t draft_parse_variable(const char *text, struct str *ret_name);

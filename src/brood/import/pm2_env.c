@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/import/pm2.h"
 
@@ -122,14 +123,19 @@ static long long
 number_of_variable(const struct pm2 *p, const char *name)
 {
 	const json_t *v = pm2_get_variable(p, name);
+	const char *inherited = import_variable(p->im, name);
+	uint64_t number;
 
 	if (strcmp(name, "PORT") == 0 && pm2_is_true(pm2_get(p, "port")) &&
 	    !json_object_get(p->chosen_env, name))
 		v = pm2_get(p, "port");
+	if (!v)
+		v = json_object_get(json_object_get(p->im->loaded, "variables"), name);
+	if (!v && inherited && units_parse_uint(inherited, INT64_MAX, &number) == 0)
+		return (long long)number;
 	return pm2_whole(v, 0);
 }
 
-/* base + slot can be written where the last digit is the slot. */
 static void
 add_increment(struct pm2 *p)
 {
@@ -140,19 +146,15 @@ add_increment(struct pm2 *p)
 
 	if (!name)
 		return;
-	if (base == 0)
-		draft_add_slot(&text);
-	else if (base > 0 && base % 10 == 0 && p->instances >= 1 && p->instances <= 10) {
-		str_addf(&text, "%lld", base / 10);
-		draft_add_slot(&text);
-	} else {
-		draft_note(&p->im->draft, &at,
-		    "have the program add BROOD_SLOT to it, or use one address for all workers",
-		    "%.60s is the same for all workers (%lld); brood.conf can add the slot only to "
-		    "a number that ends in 0, and only for a fixed count of up to ten workers",
-		    name, base);
+	if (base < 0) {
+		draft_note(&p->im->draft, &at, "have the program add BROOD_SLOT to it",
+		    "%.60s is the same for all workers, because it is negative", name);
 		return;
 	}
+	if (base == 0)
+		draft_add_slot(&text);
+	else
+		draft_add_slot_plus(&text, (unsigned long long)base);
 	draft_env(&p->im->draft, &at, name, str_text(&text));
 	p->im->draft.failed |= str_failed(&text);
 	str_free(&text);

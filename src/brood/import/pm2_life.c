@@ -121,12 +121,12 @@ pm2_add_stop(struct pm2 *p)
 	if (pm2_is_true(pm2_get(p, "shutdown_with_message")) && !p->program.is_node && !p->cluster)
 		NOTE(p, "shutdown_with_message", "handle SIGINT, or read the channel",
 		    "messages require Node.js; this app gets only the signal");
+	import_kill_at_timeout(p->im, p->at.app);
 	if (!pm2_is_given(pm2_get(p, "treekill")) || pm2_is_true(pm2_get(p, "treekill")))
 		KEY(p, "treekill is PM2's default: all processes of the app get the signal",
 		    "stop_group", "yes");
 	else
-		NOTE(p, "treekill", "run anything that must survive as a separate app",
-		    "brood kills any processes that a worker leaves behind");
+		KEY(p, pm2_from(p, "treekill", NULL, NULL), "stop_detached", "no");
 }
 
 static void
@@ -171,16 +171,23 @@ gives_up(const struct pm2 *p, long long n, long long pause, long long pause_max)
 	return at < end;
 }
 
-/* PM2 stops counting once the app has been up for a while, so it survives a later outage. So does brood's default
- * limit, but a number would not. */
+/* PM2 stops counting once the app has been up for a while, so it survives a later outage. So does start_retries,
+ * but a number in restart_limit would not. */
 static void
 add_restart_limit(struct pm2 *p, bool waits, long long delay, long long delay_max)
 {
 	long long n = RESTARTS;
-	bool given = pm2_get_number(p, "max_restarts", &n) && n > 0;
+	bool is_given = pm2_get_number(p, "max_restarts", &n) && n >= 0;
+	const char *source = pm2_from(p, "max_restarts", "min_uptime", NULL);
 
-	if (!gives_up(p, given ? n : RESTARTS, waits ? delay : 0, waits ? delay_max : 0))
+	if (is_given && n == 0) {
+		KEY(p, source, "crash_limit", "1/1s"); /* PM2 gives up at the first exit */
+	} else if (!gives_up(p, is_given ? n : RESTARTS, waits ? delay : 0, waits ? delay_max : 0)) {
 		KEY(p, "PM2 never gives up on this app", "restart_limit", "none");
+	} else if (is_given && !draft_has_key(p->at.app, "restart")) {
+		pm2_add_duration(p, source, "start_period", p->min_uptime_ms);
+		KEY(p, source, "start_retries", "%lld", n - 1); /* PM2 counts the first start too */
+	}
 }
 
 /* "300M", "2G" or a number of bytes; PM2 takes small letters, too. */
@@ -283,13 +290,34 @@ log_to(struct pm2 *p, const char *name, const char *key, const char *path)
 	mem_free(full);
 }
 
-/* Notes that the member's file is not written, unless it is the one that is. */
+/* log_file gets both streams. A stream without a file of its own has no other place. */
 static void
-note_unwritten(struct pm2 *p, const char *name, const char *path, const char *written)
+add_combined_log(struct pm2 *p, const char *both, const char *out, const char *err)
 {
-	if (is_file(path) && strcmp(path, written) != 0)
-		NOTE(p, name, "`brood logs` shows both streams, or one with --out or --err",
-		    "this file is not written, because another log file has its lines");
+	bool has_other = is_file(out) || is_file(err);
+
+	if (has_other && out)
+		log_to(p, "out_file", "log", out);
+	else
+		log_to(p, "log_file", "log", both);
+	if (!has_other)
+		return;
+	log_to(p, err ? "error_file" : "log_file", "log_err", err ? err : both);
+	if (is_file(both))
+		log_to(p, "log_file", "log_copy", both);
+}
+
+static void
+add_log_type(struct pm2 *p)
+{
+	const char *type = pm2_get_text(p, "log_type");
+
+	if (!type || strcmp(type, "json") != 0)
+		return;
+	KEY(p, pm2_from(p, "log_type", NULL, NULL), "log_lines", "json");
+	NOTE(p, "log_type", "rename them in whatever reads the log",
+	    "brood's JSON has time, stream, slot and app in place of timestamp, type, process_id "
+	    "and app_name");
 }
 
 void
@@ -307,19 +335,13 @@ pm2_add_log(struct pm2 *p)
 		KEY(p, pm2_from(p, "disable_logs", NULL, NULL), "log", "none");
 		return;
 	}
-	if (both && !is_nowhere(both) && !(is_file(out) && is_file(err))) {
-		log_to(p, "log_file", "log", both);
-		note_unwritten(p, "out_file", out, both);
-		note_unwritten(p, "error_file", err, both);
+	add_log_type(p);
+	if (both && !is_nowhere(both)) {
+		add_combined_log(p, both, out, err);
 		return;
 	}
-	if (out) {
+	if (out)
 		log_to(p, "out_file", "log", out);
-		if (p->im->is_direct && is_file(both))
-			log_to(p, "log_file", "log_copy", both);
-		else
-			note_unwritten(p, "log_file", both, out);
-	}
 	if (err ? !out || strcmp(err, out) != 0 : is_nowhere(out))
 		log_to(p, "error_file", "log_err", err);
 }

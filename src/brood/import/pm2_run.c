@@ -313,52 +313,56 @@ can_hold_port(struct pm2 *p)
 	return can;
 }
 
-/* Returns true if a fork-mode app gets node_primary. Only a cluster worker gets the "shutdown" message. */
-static bool
-expects_primary(struct pm2 *p)
+static void
+add_cluster_mode(struct pm2 *p)
+{
+	KEY(p, "cluster mode: the app gets its socket from brood, as it did from PM2", "take", "node");
+	if (!p->runs_node)
+		NOTE(p, "exec_mode", "see brood.conf(5); `take = bind` is an alternative",
+		    "Bun workers open and share their port themselves, so a reload may drop "
+		    "connections");
+}
+
+/* Writes how a Node.js program in fork mode gets its port. */
+static void
+add_fork_node(struct pm2 *p)
 {
 	const struct program *program = &p->program;
-	bool may_leave_cluster = p->instances == 1 && !program->has_wrapper &&
-	                         !pm2_is_true(pm2_get(p, "shutdown_with_message"));
+	bool is_tool = program->is_node_tool;
+	/* serve moves to a random port if its own accepts a connection, so brood must not hold that port. */
+	bool probes_port = is_tool && strcmp(program->name, "serve") == 0;
+	bool is_held = (is_tool || uses_messages(p)) && !probes_port && can_hold_port(p);
 
-	if (!p->im->is_direct || wants_cluster(p))
-		return false;
-	if (program->is_node_tool)
-		return may_leave_cluster && !asks_for_cluster(p) && can_hold_port(p);
-	return program->is_node ? may_leave_cluster || !uses_messages(p) : program->keeps_wrapper;
+	/* Only a cluster worker gets the "shutdown" message. */
+	if (!program->keeps_wrapper && pm2_is_true(pm2_get(p, "shutdown_with_message"))) {
+		KEY(p, pm2_from(p, "shutdown_with_message", NULL, NULL), "take", "node");
+		return;
+	}
+	/* A tool that was meant for cluster mode may need its instances to share a port. */
+	if (is_tool && !probes_port && (asks_for_cluster(p) || wants_cluster(p)))
+		return;
+	if (!wants_cluster(p))
+		KEY(p, "fork mode: cluster.isPrimary is true", "node_primary", "yes");
+	if (!is_held && (program->is_node || is_tool))
+		KEY(p,
+		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
+		    "node`, unless the app forks its own cluster",
+		    "take", "fds");
 }
 
 void
 pm2_add_mode(struct pm2 *p)
 {
-	/* serve moves to a random port if its own accepts a connection, so brood must not hold that port. */
-	bool probes_port = p->program.is_node_tool && strcmp(p->program.name, "serve") == 0;
-	bool is_intercepted = false;
-
-	if (p->im->is_direct && p->is_script)
-		KEY(p, NULL, "node_log_rejections", "yes");
+	if (p->is_script)
+		KEY(p, "PM2 logs an unhandled rejection, and keeps the app running",
+		    "node_log_rejections", "yes");
 	if (p->cluster) {
-		KEY(p, "cluster mode: the app gets its socket from brood, as it did from PM2",
-		    "take", "node");
-		if (!p->runs_node)
-			NOTE(p, "exec_mode", "see brood.conf(5); `take = bind` is an alternative",
-			    "Bun workers open and share their port themselves, so a reload may "
-			    "drop connections");
+		add_cluster_mode(p);
 		return;
 	}
-	if (p->im->is_direct)
-		KEY(p, NULL, "stdin", "open");
-	if (expects_primary(p)) {
-		KEY(p, NULL, "node_primary", "yes");
-		is_intercepted = uses_messages(p) && can_hold_port(p);
-	}
-	if (p->program.is_node && uses_messages(p) && !is_intercepted)
-		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
-	else if (probes_port || (p->program.is_node && !is_intercepted))
-		KEY(p,
-		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
-		    "node`, unless the app forks its own cluster",
-		    "take", "fds");
+	KEY(p, "fork mode keeps standard input open", "stdin", "open");
+	if (p->program.is_node || p->program.is_node_tool || p->program.keeps_wrapper)
+		add_fork_node(p);
 	KEY(p,
 	    "fork mode: the old process exits before the new one starts. For zero-downtime "
 	    "reloads of a server that can run twice, remove this line",

@@ -751,7 +751,9 @@ import_systemd(struct import *im, const struct words *files, struct err *e)
 
 	for (size_t i = 0; r == 0 && i < s.services_len && !im->draft.failed; i++) {
 		s.now = s.services[i];
-		sd_add_service(&s);
+		r = sd_check_confinement(&s, e);
+		if (r == 0)
+			sd_add_service(&s);
 	}
 	if (r == 0 && !im->draft.failed)
 		add_order(&s);

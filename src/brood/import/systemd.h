@@ -136,6 +136,8 @@ void sd_add_life(struct sd *s, bool is_job);
 const struct unit_line *sd_find_sandbox(const struct sd *s);
 /* Writes the sandbox keys if there is such a line. directory is the working directory, or NULL. */
 void sd_add_sandbox(struct sd *s, const char *directory);
+/* Returns 0, or -EINVAL with e if the service has a setting that brood lacks, and that is unsafe to drop. */
+int sd_check_confinement(const struct sd *s, struct err *e);
 /* Accounts for each key of the service, its sockets and its timers that was neither converted nor noted. */
 void sd_note_left(struct sd *s);
 

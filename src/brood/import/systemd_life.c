@@ -231,6 +231,14 @@ add_stop_command(struct sd *s, bool is_job)
 }
 
 static void
+spare_detached(struct sd *s, const struct unit_line *mode)
+{
+	KEY(s, sd_from(s, mode), "stop_detached", "no");
+	NOTE(s, mode, "start anything that must survive with setsid(1)",
+	    "only processes in sessions of their own outlive the program");
+}
+
+static void
 add_stop(struct sd *s, bool is_job)
 {
 	const struct unit_line *signal = sd_get(s, "KillSignal"), *mode = sd_get(s, "KillMode"), *l;
@@ -244,14 +252,15 @@ add_stop(struct sd *s, bool is_job)
 	else if (!mode && !main_only)
 		KEY(s, "KillMode=control-group is systemd's default", "stop_group", "yes");
 	else if (is(mode, "process") || is(mode, "none"))
-		NOTE(s, mode, "run anything that must survive as a separate app",
-		    "brood stops all of the program's processes");
+		spare_detached(s, mode);
 	if (!add_time(s, get_timeout(s, "TimeoutStopSec"), "stop_timeout", DAY_MS))
 		KEY(s, "TimeoutStopSec=90s is systemd's default", "stop_timeout", "%ds",
 		    STOP_MS / 1000);
 	l = sd_get(s, "WatchdogSignal");
 	if (l)
 		add_signal(s, l, "abort_signal", signal_from_string(str_text(&l->value)));
+	else if (!sd_get(s, "WatchdogSec")) /* its watchdog does send ABRT */
+		import_kill_at_timeout(s->im, s->at.app);
 	(void)add_time(s, sd_get(s, "TimeoutAbortSec"), "abort_timeout", DAY_MS);
 }
 

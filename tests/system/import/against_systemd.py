@@ -21,11 +21,13 @@ def run(*argv):
 
 
 def convert(**units):
-    """Returns the configuration and the notes for a service with these units."""
+    """Returns the configuration and the notes for a service with these units, or None for a refusal."""
     for kind in ("service", "socket", "timer"):
         with open("a." + kind, "w") as file:
             file.write(units.get(kind, ""))
     result = json.loads(run("brood", "import", "--json", "systemd", "./a.service").stdout)
+    if "cannot enforce" in json.dumps(result.get("error")):
+        return None, []
     return result["config"], result["notes"]
 
 
