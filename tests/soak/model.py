@@ -218,8 +218,8 @@ class Model:
             self.brood("start", *options, "--", "sh", "app.sh", color=self.saved["api"])
         self.note_start(app)
 
-    def note_start(self, app: str) -> None:
-        self.apps[app] = App(self.link, self.saved[app])
+    def note_start(self, app: str, workers: int = App.workers) -> None:
+        self.apps[app] = App(self.link, self.saved[app], workers=workers)
         if app == "web":
             self.nap_release = self.link
         self.ran += ["release"] * (app == "web")
@@ -470,14 +470,15 @@ class Model:
     def reboot(self) -> None:
         kill_everything()
         shutil.rmtree(self.top / "run")
+        workers = {app: it.workers for app, it in self.apps.items()}
         self.apps.clear()
         self.brood("start", "--all")
         for app in self.enabled:
-            self.note_start(app)
+            self.note_start(app, workers[app])
         self.check()
         for app in sorted(INSTANCES.keys() - self.enabled):
             self.brood("start", INSTANCES[app])
-            self.note_start(app)
+            self.note_start(app, workers[app])
 
 
 def run(top: Path, seed: int, rounds: int, has_own_disk: bool) -> None:

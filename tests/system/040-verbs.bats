@@ -235,11 +235,11 @@ fails() {
 @test "scale N, +N, -N" {
 	both
 	run -0 ctl scale jobs 3
-	[[ $output == *"jobs: 3/3 ready"*'a reboot restores the configured `workers = 1`' ]]
+	[[ $output == *"jobs: 3/3 ready"* ]]
 	run -0 ctl scale jobs +2
 	[[ $output == *"jobs: 5/5 ready"* ]]
 	run -0 ctl scale jobs -4
-	[[ $output == *"jobs: 1/1 ready"* && $output != *reboot* ]]
+	[[ $output == *"jobs: 1/1 ready"* ]]
 	json message scale jobs 2
 	json accepted scale jobs 1 --no-wait
 	run -0 ctl scale jobs 0

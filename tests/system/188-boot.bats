@@ -181,6 +181,52 @@ END
 	[[ $(brood status job --json | jq -r '.apps[0].next_run') == *[T]18:00:00* ]]
 }
 
+reboot() {
+	brood shutdown
+	brood start --all
+}
+
+workers_are() {
+	brood status --json | json_holds "[.apps[].ready] == $1"
+}
+
+@test "scale survives a boot until the file's workers changes" {
+	{
+		idle_app up
+		printf '[app:down]\ncommand = badworker\nworkers = 3\nlisten = 127.0.0.1:%s\n' "$PORT"
+		echo 'balance = kernel'
+		idle_app off
+		idle_app same
+	} > brood.conf
+	brood deploy
+	brood enable
+	brood scale up 3
+	brood scale down 1
+	brood scale off 0
+	reboot
+	workers_are '[3, 1, 0, 1]'
+	brood status off --json | json_holds '.apps[0].starts == 0'
+	# No socket is left without a worker.
+	for _ in {1..20}; do
+		answers
+	done
+
+	# Neither a second boot nor a deploy forgets it.
+	reboot
+	brood deploy
+	reboot
+	workers_are '[3, 1, 0, 1]'
+
+	# The file is edited while the machine is down, and then changed back.
+	brood shutdown
+	sed -i '0,/workers = 1/s//workers = 2/' brood.conf
+	brood start --all
+	workers_are '[2, 1, 0, 1]'
+	sed -i 's/workers = 2/workers = 1/' brood.conf
+	reboot
+	workers_are '[1, 1, 0, 1]'
+}
+
 @test "delete stops the workers that a killed master and keeper left" {
 	brood start -a bot -l none --set ready=delay:50ms -- sleep 600
 	master=$(brood pid) worker=$(brood pid bot)

@@ -43,6 +43,13 @@ static const struct field offer_fields[] = {
 
 #define OFFER_FIELDS (sizeof(offer_fields) / sizeof(*offer_fields))
 
+static const struct field scale_fields[] = {
+    FIELD_OF(struct app_past, "scaled", is_scaled, FIELD_BOOL, 0),
+    FIELD_OF(struct app_past, "scale", scale, FIELD_UINT, CONF_WORKERS_MAX),
+};
+
+#define SCALE_FIELDS (sizeof(scale_fields) / sizeof(*scale_fields))
+
 /* --- saving --------------------------------------------------------------------------------- */
 
 static json_t *
@@ -85,6 +92,10 @@ save_app(const struct app *a)
 	(void)json_object_set_new(
 	    o, "migrated_variables", json_integer((json_int_t)a->migrated_variables));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
+	/* At boot, the number is valid only with the `workers` of the served release. */
+	if (a->scaled && a->generation->workers == a->served->workers)
+		fields_save(o, scale_fields, SCALE_FIELDS,
+		    &(struct app_past){.is_scaled = true, .scale = a->target_len});
 	if (offer.is_known)
 		fields_save(o, offer_fields, OFFER_FIELDS, &offer);
 	if (json_object_update_new(o, save_rejections(&a->rejected)) < 0 ||
@@ -165,6 +176,8 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	ret->name = ret->served.conf->apps[0]->name;
 	if (fields_load(o, offer_fields, OFFER_FIELDS, &ret->offer))
 		ret->offer.is_known = false;
+	if (fields_load(o, scale_fields, SCALE_FIELDS, &ret->past))
+		ret->past.is_scaled = false;
 	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
 		return err_set(
 		    e, -EINVAL, "the previous release of %s is another app's", ret->name);

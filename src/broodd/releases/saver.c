@@ -27,6 +27,7 @@
 #include "lib/rundir/savedfile.h"
 #include "lib/util/array.h"
 #include "lib/util/err.h"
+#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 
 #define RETRY_MS         5000
@@ -39,6 +40,7 @@ struct saver {
 	bool has_tried;
 	unsigned generation, scale; /* what the last attempt was for; scale 0 = none, else plus 1 */
 	uint64_t release_changes; /* of the core, at the last attempt */
+	uint64_t scales; /* hash_scales() at that time */
 	struct str instance; /* its text; empty until the first start has succeeded */
 	/* The text of the last attempt is the releases. A background master prepends `instance` and a NUL. */
 	struct str text;
@@ -270,6 +272,30 @@ add_text(struct loop *l, struct str *out, struct err *e)
 	return r;
 }
 
+static uint64_t
+hash_scales(const struct core *c)
+{
+	uint64_t hash = FNV_BEGIN;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		unsigned scale = a->scaled ? a->target_len + 1 : 0;
+
+		hash = fnv_add(hash, &scale, sizeof(scale));
+	}
+	return hash;
+}
+
+/* Returns true if NAME.releases may differ from what the last attempt wrote. */
+static bool
+have_releases_changed(const struct saver *s)
+{
+	const struct core *c = s->loop->core;
+
+	if (s->release_changes != c->release_changes)
+		return true;
+	return !s->loop->options.adhoc && s->scales != hash_scales(c);
+}
+
 /* Makes s->text. Returns 1 if it has changed, 0 if not, or a negative errno with e. */
 static int
 make_text(struct saver *s, bool with_instance, struct err *e)
@@ -279,6 +305,7 @@ make_text(struct saver *s, bool with_instance, struct err *e)
 	int r = 0;
 
 	s->release_changes = s->loop->core->release_changes;
+	s->scales = hash_scales(s->loop->core);
 	if (has_instance && with_instance) {
 		str_free(&s->instance);
 		if ((r = add_text(s->loop, &s->instance, e)) < 0)
@@ -381,8 +408,7 @@ save_if_changed(struct saver *s, bool has_succeeded, bool has_reply)
 		s->has_tried = true;
 		s->generation = generation;
 		s->scale = scale;
-	} else if (s->release_changes == l->core->release_changes ||
-	           (!has_reply && is_changing(l->core))) {
+	} else if (!have_releases_changed(s) || (!has_reply && is_changing(l->core))) {
 		return false;
 	}
 	save(s, is_new || !l->options.adhoc);

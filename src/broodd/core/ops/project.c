@@ -137,6 +137,19 @@ take_standby_seats(struct app *a, const struct event *ev)
 			a->slots[i]->seat = old->slots[i]->seat ^ 1;
 }
 
+/* Gives a new app the number of workers that an operator chose under an earlier master. Its first operation
+ * then keeps that number, as a reload does. */
+static void
+recall_scale(struct app *a, unsigned workers)
+{
+	if (app_reserve(a, workers) != 0)
+		return;
+	operation_take_target(a, a->ops->target);
+	app_note_asked(a, workers);
+	app_set_target(a, workers, a->generation);
+	a->scaled = true;
+}
+
 /* Queues the operation for one target, and takes over its launch. On failure, this fails the
  * request and returns the launch with ACTION_FORGET. */
 static void
@@ -169,6 +182,8 @@ configure_app(struct core *c, const struct event *ev, struct op_args args, struc
 			drop_app(c, a);
 		action_push(c, ACTION_FORGET)->launch = t->launch;
 		fail_request(c, r, rc);
+	} else if (args.adds && t->past && t->past->is_scaled) {
+		recall_scale(a, t->past->scale);
 	} else if (args.is_step && !a->generation) {
 		/* The step may wait a long time, and an app needs a generation to be shown or saved. */
 		operation_take_target(a, a->ops->target);
