@@ -15,11 +15,13 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
+#include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/ops/operation.h"
 #include "broodd/api/changes.h"
+#include "broodd/api/reason.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/logorigin.h"
@@ -208,8 +210,9 @@ put_in_force(struct loop *l, struct conf *conf)
 }
 
 static int
-start_all(struct loop *l, request_id request, struct err *e)
+start_all(struct loop *l, bool may_defer, request_id request, struct err *e)
 {
+	const struct rollout_wish wish = {.is_automatic = !l->options.is_deploy, .may_defer = may_defer};
 	struct changes changes;
 	int r = changes_make(l->core, l->conf, &changes);
 
@@ -221,8 +224,7 @@ start_all(struct loop *l, request_id request, struct err *e)
 		core_set_boot(l->core, BOOT_MANAGED);
 	if (l->options.only && changes_name(&changes, l->options.only))
 		changes_select(&changes, l->core);
-	r = configure_apps(l, l->conf, &changes,
-	    l->options.is_deploy ? &plain_rollout : &automatic_rollout, request, e);
+	r = configure_apps(l, l->conf, &changes, &wish, request, e);
 	changes_done(&changes);
 	return r;
 }
@@ -472,27 +474,72 @@ configure_warn_of_links(struct loop *l)
 		    "the next start or reload will be refused: %s", refused.items[i]);
 	if (refused.len > 0)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
-		    "fix this before the next boot: one refused path keeps every app of this "
-		    "instance from starting; run apps that distrust each other in separate instances");
+		    "fix this before the next boot: a refused path keeps its app from starting, and "
+		    "a refused environment file or [master] log keeps every app of this instance from "
+		    "starting");
 	words_free(&refused);
+}
+
+/* Returns true if this start brings back apps that were running, and nobody is there to repair one. */
+static bool
+is_unattended(const struct loop *l)
+{
+	const struct recalled *saved = l->options.recalled;
+
+	/* With exit_when, something outside the master has asked to hear of a failure. */
+	if (!core_is_from_boot(l->core) || exit_when_of(l, l->conf) != EXIT_WHEN_NEVER)
+		return false;
+	/* The very first start of a unit has to fail for a mistake in its file. */
+	return l->options.keep_trying || (saved && saved->len > 0);
 }
 
 int
 configure_all(struct loop *l, request_id request, struct err *e)
 {
 	struct conf *conf;
-	int r = start_all(l, request, e);
+	int r = start_all(l, false, request, e);
 
-	if (r == 0 || r == -ENOMEM || l->options.is_deploy || !release_fall_back(&l->options))
+	if (r == 0 || r == -ENOMEM || l->options.is_deploy)
 		return r;
-	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
-	r = read_file(l, NULL, &automatic_rollout, &conf, e);
-	if (r < 0)
+	if (release_fall_back(&l->options)) {
+		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
+		r = read_file(l, NULL, &automatic_rollout, &conf, e);
+		if (r < 0)
+			return r;
+		put_in_force(l, conf);
+		conf_unref(conf);
+		origin_reopen_master_log(l);
+	} else if (!is_unattended(l) || l->conf->apps_len < 2) {
 		return r;
-	put_in_force(l, conf);
-	conf_unref(conf);
-	origin_reopen_master_log(l);
-	return start_all(l, request, e);
+	}
+	return start_all(l, is_unattended(l), request, e);
+}
+
+void
+configure_prepare(struct loop *l, const char *app)
+{
+	const struct app *a = core_find_app(l->core, app);
+	const struct generation *g = a->release.of;
+	const struct log_who who = {.app = app, .slot = -1};
+	struct event ev = {.kind = EVENT_PREPARED, .app = app};
+	struct core_target *t = &ev.prepared.target;
+	char fault[ACTION_TEXT_MAX];
+	struct err e = {0};
+
+	if (target_prepare(l, g, t, &e) == 0) {
+		output_use_prepared(l->output);
+		check_limits(l, t->conf, t->launch);
+		filewatch_follow(l, launch_whole_conf(t->launch), t->conf);
+		l->host->restore_soon(l);
+	} else {
+		output_drop_prepared(l->output);
+		/* The error may quote a setting, which the status page must not show. */
+		text_format(fault, "%s cannot start:" REASON_OUTPUT "%s", app, e.text);
+		if (strcmp(fault, a->release.failure) != 0)
+			tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s", e.text);
+		ev.prepared.fault = fault;
+	}
+	loop_step(l, &ev);
 }
 
 /* Returns true if the app of `now` differs from `before` in nothing but its environment. */

@@ -18,9 +18,12 @@ struct loop;
 struct rollout_wish;
 
 /* Starts all apps of the configuration in force (or options.only and its dependencies), or none. If a
- * saved instance cannot be prepared, falls back to the release that has served.
+ * saved instance cannot be prepared, falls back to the release that has served. At boot, an app that still cannot be
+ * prepared is retried later, provided that some other app starts.
  * Returns 0, or a negative errno with e. */
 int configure_all(struct loop *l, request_id request, struct err *e);
+/* Performs ACTION_PREPARE. EVENT_PREPARED follows in any case. */
+void configure_prepare(struct loop *l, const char *app);
 /* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else
  * only that app (EVENT_RELOAD, EVENT_RESTART or EVENT_START; one that is new is started).
  * wish may be NULL for a plain rollout. The

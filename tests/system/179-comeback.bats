@@ -561,3 +561,95 @@ why_says() {
 	touch database
 	retry_until 30 serves web
 }
+
+# app_has NAME FILTER
+app_has() {
+	brood status "$1" --json | json_holds ".apps[0] | $2"
+}
+
+@test "a job whose program is missing at boot keeps only its followers down, and is retried" {
+	printf '#!/bin/sh\n' > bin/report
+	chmod +x bin/report
+	deploy_web '[app:report]' "command = $T/bin/report" 'schedule = @yearly' 'restart_delay_max = 1s' \
+		'[app:mailer]' 'command = badworker --no-listen' 'workers = 1' 'after = report'
+	brood shutdown
+	mv bin/report away
+	run -78 brood start
+	run -1 brood start --all --timeout 5m
+	[[ $output == *"report cannot start"*"not found"* ]]
+	serves web
+	# It stays so under the next masters.
+	brood upgrade
+	kill -KILL "$(brood pid)"
+	retry_until 20 app_has report '.down == "retrying" and (.slots[0].failure | test("report: not found"))'
+	app_has mailer '.down == "retrying" and .waits_for == "report"'
+	run brood ls
+	[[ $output == *"report.0 is down"* ]]
+	run brood why report
+	[[ $output == *"report: not found"*"tries again in"* ]]
+	run -1 brood exec report -- true
+	run -78 brood start report
+	run -1 brood run-now report
+	[[ $output == *"report: not found"* ]]
+
+	mv away bin/report
+	retry_until 30 app_has report '.state == "scheduled" and .down == null'
+	retry_until 30 app_has mailer '.ready == 1'
+	brood run-now report
+}
+
+@test "an app on a file system that is late at boot keeps its releases and its scale" {
+	local n
+
+	spare_port LATE
+	for n in 1 2; do
+		mkdir -p "mnt/releases/$n"
+		echo "exec python3 -S $T/server.py late$n $LATE" > "mnt/releases/$n/serve"
+		ln -sfn "releases/$n" mnt/current
+		deploy_web '[app:late]' 'command = sh serve' "directory = $T/mnt/current" 'workers = 1' \
+			'restart_delay_max = 1s'
+	done
+	brood scale late 2
+	brood shutdown
+	mv mnt away
+	# The first of these boots saves the releases again.
+	for n in 1 2; do
+		run -1 brood start --all --timeout 5m
+		serves web
+		[ "$n" = 2 ] || brood shutdown
+	done
+	mv away mnt
+	retry_until 30 app_has late '.ready == 2'
+	serves late2 "$LATE"
+	brood rollback late
+	serves late1 "$LATE"
+}
+
+@test "a boot survives one app's missing log directory, another's taken port, and a stopped one's missing program" {
+	spare_port TAKEN
+	mkdir logs tools
+	cp "$TOOLS_DIR/badworker" tools
+	deploy_web '[app:logs]' 'command = badworker --no-listen' 'workers = 1' "log = file:$T/logs/a.log" \
+		'[app:port]' 'command = badworker' 'workers = 1' "listen = 127.0.0.1:$TAKEN" \
+		'restart_delay = 1h' 'restart_delay_max = 1h' \
+		'[app:idle]' "command = $T/tools/badworker" 'autostart = no'
+	brood shutdown
+	rm -r logs tools
+	spawn python3 -S server.py holder "$TAKEN"
+	retry_until 20 serves holder "$TAKEN"
+	run -1 brood start --all --timeout 5m
+	retry_until 20 serves web
+	app_has idle '.state == "resting" and .down == null'
+	app_has port '.slots[0].failure | test("in use")'
+
+	# A command does not wait for the next attempt, and a stop ends the retries.
+	kill "$SPAWNED"
+	wait "$SPAWNED" || true
+	brood start port
+	app_has port '.ready == 1'
+	brood stop logs
+	app_has logs '.state == "resting" and .down == null'
+	mkdir logs
+	brood start logs
+	[ -e logs/a.log ]
+}

@@ -222,6 +222,23 @@ stop_unit() {
 	stop_unit
 }
 
+@test "a unit's first start fails for a missing program, but a later one keeps the other apps up" {
+	KEYS=$'directory = '"$T/shop/current"$'\n[app:report]\nschedule = @yearly\ncommand = '"$T/report"
+	release 1
+	start_unit
+	wait "$SPAWNED" || code=$?
+	[ "$code" = 78 ]
+	cp "$(type -P true)" "$T/report"
+	start_unit
+	retry_until 30 unit_runs 1
+	stop_unit
+	rm "$T/report"
+	start_unit
+	retry_until 30 runs 1
+	brood status report --json | json_holds '.apps[0].down == "retrying"'
+	stop_unit
+}
+
 @test "a rollback after a failed restart at another address says why it cannot go back" {
 	KEYS='restart_limit = 1/1m'
 	release 1

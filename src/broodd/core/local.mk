@@ -65,6 +65,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/ops/oprequest.h \
 	src/broodd/core/ops/order.c \
 	src/broodd/core/ops/order.h \
+	src/broodd/core/ops/preparation.c \
+	src/broodd/core/ops/preparation.h \
 	src/broodd/core/ops/project.c \
 	src/broodd/core/ops/project.h \
 	src/broodd/core/ops/releasecommand.c \

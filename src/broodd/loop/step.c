@@ -68,6 +68,8 @@ text_of(struct event *ev)
 		return &ev->verified.what;
 	case EVENT_COMMAND_ENDED:
 		return &ev->command_ended.what;
+	case EVENT_PREPARED:
+		return &ev->prepared.fault;
 	case EVENT_LISTENS:
 		return &ev->listens.address;
 	case EVENT_ACTIVITY:

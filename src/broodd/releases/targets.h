@@ -13,6 +13,7 @@ struct app;
 struct changes;
 struct conf;
 struct err;
+struct generation;
 struct loop;
 struct rollout_wish;
 
@@ -26,12 +27,15 @@ struct targets {
  * it has no `command`. Otherwise returns 0. running may be NULL. */
 int target_check_command(const struct app *running, const struct conf_app *app, struct err *e);
 
-/* The next three functions return 0, or a negative errno with e. The launches that they prepare belong to the
+/* The next four functions return 0, or a negative errno with e. The launches that they prepare belong to the
  * caller until the core has taken the event. */
 
 /* app is a section of conf. */
 int target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
     const struct rollout_wish *wish, struct core_target *ret, struct err *e);
+/* For a generation of the core that is_unprepared. */
+int target_prepare(
+    struct loop *l, const struct generation *g, struct core_target *ret, struct err *e);
 /* For an app of another master. saved is from launch_save(). */
 int target_load(struct loop *l, struct conf *conf, const struct conf_app *app, const json_t *saved,
     struct core_target *ret, struct err *e);

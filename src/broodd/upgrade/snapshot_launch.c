@@ -84,6 +84,8 @@ launch_save(const struct launch *la)
 	(void)json_object_set_new(o, "intercepted", json_boolean(la->plan.intercepted));
 	(void)json_object_set_new(o, "extras", json_integer(la->extras));
 	(void)json_object_set_new(o, "response_window", response_window_save(&la->responses));
+	if (launch_is_unprepared(la))
+		(void)json_object_set_new(o, "unprepared", json_true());
 	if (la->is_closed)
 		(void)json_object_set_new(
 		    o, "closed", json_pack("{s:b}", "steered", la->context.can_steer));
@@ -163,6 +165,11 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 
 	if (!release)
 		return err_set(e, -ENOMEM, "out of memory");
+	if (json_is_true(json_object_get(o, "unprepared"))) {
+		r = launch_defer(l, conf, app, release, ret, e);
+		release_unref(release);
+		return r;
+	}
 	r = prepare_past(l, conf, app, release, &past, workers, ret, e);
 	/* The files of a release may be gone, although its workers live or a rollback has to say so. */
 	past.is_final = true;

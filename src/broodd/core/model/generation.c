@@ -10,6 +10,21 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 
+void
+generation_take_launch(struct generation *g, const struct core_target *t)
+{
+	g->conf = t->conf;
+	g->launch = t->launch;
+	g->is_unprepared = t->is_unprepared;
+	g->release = t->release;
+	g->workers = t->workers;
+	g->shared_workers = t->shared_workers;
+	g->most_workers = t->most_workers;
+	g->plan = t->plan;
+	g->offered = t->offered;
+	g->moves_queues = t->moves_queues;
+}
+
 struct generation *
 generation_new(const struct core_target *t, unsigned number)
 {
@@ -18,19 +33,11 @@ generation_new(const struct core_target *t, unsigned number)
 	if (!g)
 		return NULL;
 	g->number = number;
-	g->conf = t->conf;
-	g->launch = t->launch;
-	g->release = t->release;
+	generation_take_launch(g, t);
 	g->intent = t->intent;
 	g->retries = t->retries;
-	g->workers = t->workers;
-	g->plan = t->plan;
-	g->offered = t->offered;
 	g->ends_scale = t->ends_scale;
 	g->may_move = t->may_move;
-	g->shared_workers = t->shared_workers;
-	g->most_workers = t->most_workers;
-	g->moves_queues = t->moves_queues;
 	g->ports = g->lineage = number;
 	g->unproven = true;
 	g->canary = t->canary;
@@ -80,7 +87,7 @@ schedule_is_set(const struct generation *g)
 bool
 releasecommand_is_missing(const struct generation *g)
 {
-	return g && g->conf->release && !g->released;
+	return g && (g->is_unprepared || (g->conf->release && !g->released));
 }
 
 bool

@@ -19,6 +19,7 @@
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/ops/operation.h"
 #include "broodd/core/ops/order.h"
+#include "broodd/core/ops/preparation.h"
 #include "broodd/core/ops/releasecommand.h"
 #include "broodd/core/ops/oprequest.h"
 #include "broodd/core/ops/retry.h"
@@ -432,7 +433,7 @@ retry_migration(struct op *op, const struct app *failed)
 	return true;
 }
 
-/* Runs the release command of g, unless it is running or waiting for its next attempt. */
+/* Prepares g or runs its release command, unless that is under way or waiting for its next attempt. */
 static void
 await_release(struct app *a, struct op *op, struct generation *g)
 {
@@ -441,7 +442,7 @@ await_release(struct app *a, struct op *op, struct generation *g)
 	if (a->release.of)
 		return;
 	if (!timer_is_armed(&a->release.timer))
-		releasecommand_begin(a, g);
+		(g->is_unprepared ? preparation_begin : releasecommand_begin)(a, g);
 	else if (!firststart_is_patient(a, op) && operation_keeps_failing(a, text))
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
