@@ -644,6 +644,8 @@ perform_action(struct sim *s, const struct action *a)
 	case ACTION_END_COMMAND:
 		on_end_command(s, a);
 		break;
+	case ACTION_PREPARE:
+		break; /* placeholders.c */
 	case ACTION_REPLY:
 		on_reply(s, a);
 		break;

@@ -132,6 +132,7 @@ report_coverage(struct sim_coverage *cov)
 	tap(cov->rollouts_with_errors > 0, "rollouts failed for their 5xx rate");
 	printf("# %lu deploys succeeded, %lu failed\n", cov->deploys_done, cov->deploys_failed);
 	tap(cov->deploys_done > 0 && cov->deploys_failed > 0, "deploys succeeded and failed");
+	tap(cov->prepared > 0, "apps were prepared after their boot");
 	printf(
 	    "# %lu rollbacks, %lu rejections, %lu starts in slowed rollouts, %lu retried migrations\n",
 	    cov->rollbacks, cov->rejections, cov->slowed_starts, cov->migrations_retried);

@@ -6,6 +6,7 @@
 #include <signal.h>
 
 #include "configs.h"
+#include "placeholders.h"
 #include "programs.h"
 #include "releases.h"
 #include "step.h"
@@ -55,7 +56,8 @@ begin_outage(struct sim *s)
 	    TEMPER_CRASHES_AT_BOOT, TEMPER_NOT_FOUND, TEMPER_NEVER_READY, TEMPER_GOOD};
 
 	for (unsigned app = 0; app < s->apps; app++)
-		set_fault(s, app, faults[rnd(s, 4)]);
+		set_fault(
+		    s, app, s->defers && chance(s, 50) ? TEMPER_NOT_FOUND : faults[rnd(s, 4)]);
 	for (int i = 0; i < s->procs_len; i++)
 		if (s->procs[i].alive && s->procs[i].launch->temper != TEMPER_GOOD)
 			plan_exit(s, i, (5 + rnd(s, 1000)) * MS, 1, chance(s, 70) ? SIGSEGV : 0);
@@ -69,6 +71,23 @@ send_command(struct sim *s, struct event *ev)
 		disturb(s, (int)app);
 	ev->request = next_request(s);
 	step(s, ev);
+}
+
+/* The release that has served is then a placeholder of its own, as in the real master. */
+static void
+defer_app(struct sim *s, struct core_target *t, struct app_past *past, unsigned app)
+{
+	struct launch *l;
+
+	s->releases.code = 4;
+	fill_app(s, &past->served, app, INTENT_START);
+	l = past->served.launch;
+	l->released = true;
+	l->ready_at = s->now;
+	past->is_served = false;
+	placeholder_make(t);
+	placeholder_make(&past->served);
+	placeholder_make(&past->previous);
 }
 
 /* At boot, each app has served with this release, and with another one before. */
@@ -97,6 +116,8 @@ start_project(struct sim *s, bool is_boot)
 		l->released = true;
 		l->ready_at = s->now;
 		ev.configure.last_change = 1;
+		if (s->defers && s->faults[app] == TEMPER_NOT_FOUND)
+			defer_app(s, &targets[app], &past[app], app);
 	}
 	s->releases.code = 4;
 	send_command(s, &ev);

@@ -30,13 +30,13 @@ note_generation(void *arg, const struct generation *g)
 	return json_object();
 }
 
-/* Returns what a new master would find out about the generation by itself. */
-static struct core_target
-target_of(const struct generation *g)
+struct core_target
+target_of_generation(const struct generation *g)
 {
 	return (struct core_target){
 	    .conf = g->conf,
 	    .launch = g->launch,
+	    .is_unprepared = g->is_unprepared,
 	    .release = g->release,
 	    .workers = g->workers,
 	    .plan = g->plan,
@@ -69,7 +69,7 @@ save_core(struct sim *s, const struct core *c, struct inherited_core *ret)
 		wrong(s, e.text);
 	for (size_t i = 0; i < ret->apps_len; i++)
 		for (size_t k = 0; k < ret->apps[i].generations_len && n < all.len; k++)
-			ret->apps[i].generations[k].target = target_of(all.items[n++]);
+			ret->apps[i].generations[k].target = target_of_generation(all.items[n++]);
 	return record;
 }
 

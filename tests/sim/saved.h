@@ -13,6 +13,9 @@
  * ready for EVENT_CONFIGURE and must be freed with inherited_done(). */
 json_t *save_core(struct sim *s, const struct core *c, struct inherited_core *ret);
 
+/* Returns what a new master would find out about the generation by itself. */
+struct core_target target_of_generation(const struct generation *g);
+
 /* Call this after each step. Fails the simulation if an app has changed, but its revision has not. */
 void check_revisions(struct sim *s);
 

@@ -142,6 +142,7 @@ live_with_outages(
 	struct sim *s = sim_new(seed, cov, log);
 
 	say(s, "a run with outages begins%s", boot == BOOT_NONE ? "" : ", at boot");
+	s->defers = boot != BOOT_NONE && seed % 20 == 17;
 	s->apps = 1 + rnd(s, APPS_MAX);
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		s->steered[i] = chance(s, 65), s->node[i] = chance(s, 40);
@@ -264,7 +265,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_late_database(seed, cov, log);
 	if (!what && seed % 5 == 3)
 		return live_with_own_ports(seed, cov, log);
-	if (what || seed % 10 != 1)
+	if (what || (seed % 10 != 1 && seed % 20 != 17))
 		return what;
 	what = live_with_outages(seed, BOOT_NONE, served, cov, log);
 	return what ? what : live_with_outages(seed, boot, served, cov, log);

@@ -27,6 +27,7 @@ struct sim_coverage {
 	unsigned long rollbacks, rejections, slowed_starts;
 	unsigned long memory_waits, expendables;
 	unsigned long migrations_retried;
+	unsigned long prepared; /* placeholders that got a real launch */
 };
 
 /* Lives one life. NULL when every invariant held, else what did not (static text). With log,

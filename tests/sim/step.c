@@ -17,6 +17,7 @@
 #include "migrations.h"
 #include "observer.h"
 #include "outcomes.h"
+#include "placeholders.h"
 #include "ports.h"
 #include "releases.h"
 #include "responses.h"
@@ -249,6 +250,7 @@ step(struct sim *s, struct event *ev)
 	}
 	if (ev->kind == EVENT_EMPTIED || ev->kind == EVENT_QUIET || ev->kind == EVENT_STOPPING)
 		note_watched(s, ev);
+	placeholders_before_step(s, ev);
 	note_jobs(s, ev);
 	expect_release(s, ev);
 	releases_before_step(s, ev);
@@ -290,6 +292,7 @@ step(struct sim *s, struct event *ev)
 		releases_note_action(s, &a);
 		migrations_note_action(s, &a);
 		outcomes_note_action(s, &a);
+		placeholders_note_action(s, &a);
 		perform_action(s, &a);
 	}
 	if (ev->kind == EVENT_ASKED)

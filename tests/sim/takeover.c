@@ -24,6 +24,7 @@ forget_outcomes(struct sim *s)
 		case EVENT_VERIFIED:
 		case EVENT_WEIGHED:
 		case EVENT_COMMAND_ENDED:
+		case EVENT_PREPARED:
 		case EVENT_PROBED:
 		case EVENT_BUSY:
 		case EVENT_EMPTIED:

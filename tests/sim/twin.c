@@ -20,6 +20,7 @@ is_repetition(const struct sim *s, const struct action *a)
 	case ACTION_PROBE:
 		return w && (a->probe.kind == PROBE_SHARED || w->probing || w->serving.is_checking);
 	case ACTION_RUN_COMMAND:
+	case ACTION_PREPARE:
 	case ACTION_END_COMMAND:
 		return core_find_app(s->core, a->app)->release.of != NULL;
 	case ACTION_WATCH:

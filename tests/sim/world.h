@@ -55,6 +55,7 @@ struct launch {
 	bool hit_cap; /* a worker has loaded for as long as the core waits */
 	bool released; /* its release command has ended well */
 	bool retries; /* a saved instance has started it */
+	bool is_unprepared; /* as in core_target */
 	unsigned failures; /* of its release command */
 	struct release_id release;
 	enum intent intent;
@@ -356,6 +357,8 @@ struct sim {
 	uint64_t stepped_at;
 	bool calm; /* no faults of memory or fork any more */
 	bool is_scripted; /* migrations fail only through `faults`, and do nothing else */
+	bool
+	    defers; /* an app whose program is missing at boot gets a placeholder (placeholders.c) */
 	bool is_quiet; /* no program stalls, or sends stray messages */
 	enum temper faults[APPS_MAX]; /* of the current outage (comeback.c) */
 	bool has_migration, has_release[APPS_MAX]; /* in a run with outages */
