@@ -88,6 +88,12 @@ starts_without_way_back() {
 	[ "$(get /)" = 2 ]
 }
 
+runs_other_than() {
+	local pid
+
+	pid=$(brood pid web.0) && [ "$pid" != "$1" ] && grep -qa sleep "/proc/$pid/cmdline"
+}
+
 # 0.9.1 left the written "no_new_privs = yes" out of its releases, because that was its default.
 @test "an instance that 0.9.1 saved keeps its previous release, and that release keeps its settings" {
 	local saved=$top_srcdir/tests/records/6e1c3685 ending
@@ -97,14 +103,23 @@ starts_without_way_back() {
 	for ending in conf releases history; do
 		"${here[@]}" "$saved/saved.$ending" > "${RELEASES%.*}.$ending"
 	done
-	echo 'exec sleep 601' > releases/1/web.sh
-	echo 'exec sleep 602' > releases/2/web.sh
+	# The file tells a release by the inode of its directory, and by the size and time of its program.
+	for n in 1 2; do
+		echo "exec sleep 60$n" > "releases/$n/web.sh"
+		touch -d @1 "releases/$n/web.sh"
+		jq -c --arg path "$PWD/releases/$n" --argjson inode "$(stat -c %i "releases/$n")" \
+			'(.. | objects | select(.directory == $path)) +=
+			{directory_stamp: [$inode, 0, 0], code_stamp: [0, 15, 1000000000]}' "$RELEASES" > stamped
+		cat stamped > "$RELEASES"
+	done
 	brood start
 	brood history | grep deploy
 	brood rollback
 	for step in true 'brood upgrade' 'brood shutdown && brood start'; do
 		eval "$step"
-		brood restart web
+		pid=$(brood pid web.0)
+		kill -KILL "$pid"
+		retry_until 20 runs_other_than "$pid"
 		pid=$(brood pid web.0)
 		[ "$(readlink "/proc/$pid/cwd")" = "$PWD/releases/1" ]
 		grep -x $'NoNewPrivs:\t1' "/proc/$pid/status"
