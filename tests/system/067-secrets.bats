@@ -120,6 +120,25 @@ END
 	run -1 grep -r "$MARK" "$T/seen" "$LOG"
 }
 
+@test "brood config shows a substituted value only with --secrets" {
+	export TOKEN="$MARK\"\$\$"
+	write_conf << END
+[app:job]
+command = true postgres://shop:\${TOKEN}@db/shop
+schedule = @yearly
+END
+	start_master
+	for step in true 'ctl upgrade'; do
+		$step
+		for command in 'ctl config' 'ctl config job' "brood config $CONF" "broodd -T -c $CONF"; do
+			run -0 $command
+			[[ $output == *'shop:${TOKEN}@db'* && $output != *"$MARK"* ]]
+		done
+	done
+	ctl config --secrets | grep "$MARK"
+	stop_master
+}
+
 @test "brood probe shows the token in a check's URL only to an admin" {
 	need_root
 	need setpriv

@@ -17,7 +17,8 @@
 #include "lib/conf/confparts.h"
 #include "seed.h"
 
-static char *const environment[] = {"HOME=/home/x", "WEB_CONCURRENCY=3", NULL};
+static char *const environment[] = {"HOME=/home/x", "WEB_CONCURRENCY=3", "WORD=changeme",
+    "ODD=pa\"ss\\w$${or d\xC3\xA9", "LONGER=changeme-too", NULL};
 
 /* From a memory file, so that no test needs a directory. */
 static int
@@ -490,6 +491,26 @@ START_TEST(secrets_are_not_shown)
 }
 END_TEST
 
+START_TEST(substituted_values_are_shown_by_name)
+{
+	struct conf *c = must_load("[master]\nlog = file:/l/${WORD}\n"
+	                           "[app:web]\ncommand = a -p ${WORD} x${ODD}y ${LONGER}\n"
+	                           "directory = /d/${ODD}\nprobe = exec:check ${WORD}\n"
+	                           "[hook:h]\non = died\ncommand = tell ${ODD}\n"),
+	            *again;
+	struct str out = {0};
+
+	conf_print(c, true, false, &out);
+	ck_assert_msg(!strstr(out.data, "changeme") && !strstr(out.data, "or d"), "%s", out.data);
+	ck_assert_ptr_nonnull(strstr(out.data, "command = a -p ${WORD} \"x${ODD}y\" ${LONGER}\n"));
+	again = must_load(out.data);
+	assert_same(c, again);
+	str_free(&out);
+	conf_unref(c);
+	conf_unref(again);
+}
+END_TEST
+
 START_TEST(the_sample_loads_also_with_every_key_turned_on)
 {
 	struct str sample = {0}, on = {0};
@@ -685,6 +706,7 @@ main(void)
 	    every_setting_of_a_known_server_prints_back,
 	    what_an_old_master_left_out_keeps_its_old_default,
 	    any_mixture_of_keys_prints_back, values_of_any_bytes_arrive_and_print_back,
+	    substituted_values_are_shown_by_name,
 	    secrets_are_not_shown, the_sample_loads_also_with_every_key_turned_on,
 	    every_default_is_written_as_it_prints, the_list_of_keys_has_six_columns,
 	    c7_what_differs_is_named, references_are_counted,

@@ -41,6 +41,12 @@ secret_names(void)
 	return &names;
 }
 
+const struct words *
+secret_values(void)
+{
+	return &values;
+}
+
 /* Returns true if the value is an ordinary word, such as "worker", that the text at `at` does not use as part of a
  * path, URL or assignment. Replacing that would garble brood's own sentences. */
 static bool

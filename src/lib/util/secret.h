@@ -21,6 +21,8 @@ struct words;
 int secret_add(const char *name, size_t len, const char *value);
 /* Returns the names of the variables that were added. */
 const struct words *secret_names(void);
+/* Returns their values, in the same order. */
+const struct words *secret_values(void);
 /* Appends text with ${NAME} in place of each value, including one that is cut off by the end of the text. A short
  * lowercase word is replaced only within a path, a URL or an assignment. */
 void secret_mask(const char *text, struct str *out);
