@@ -31,6 +31,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		abort();
 	if (r == 1 && e.is_foreign && (e.is_dynamic || e.is_go))
 		abort();
+	(void)elf_is_go_without_signals(fd);
 	if (elf_find_function(fd, 0x1040, name, sizeof(name)) && !memchr(name, 0, sizeof(name)))
 		abort();
 	return 0;

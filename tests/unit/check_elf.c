@@ -143,6 +143,49 @@ START_TEST(go_is_known_by_its_note_or_its_section)
 }
 END_TEST
 
+static const struct {
+	uint32_t magic;
+	const char *function; /* besides runtime.main */
+	bool is_without_signals;
+} go_programs[] = {
+    {0xfffffff1, "os/signal.signal_ignored", true}, /* the runtime's own */
+    {0xfffffff0, "main.Notify", true},
+    {0xfffffff1, "os/signal.Notify", false},
+    {0xfffffff1, "os/signal.signal_ignore", false},
+    {0xfffffff1, "_rt0_amd64_linux_lib", false},
+    {0xfffffff2, "main.main", false},
+};
+
+/* The function is tried at many places, because the table is read in chunks. */
+START_TEST(a_go_program_shows_whether_it_handles_signals)
+{
+	static struct go_image {
+		struct image im;
+		struct go_table {
+			uint32_t magic, sizes;
+			uintptr_t words[5];
+			char names[40000];
+		} table;
+	} go;
+	int fd = open(in_dir("program"), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+	go.im = plain_image();
+	strcpy(go.im.names + go.im.sections[2].sh_name, ".gopclntab");
+	go.im.sections[2].sh_offset = offsetof(struct go_image, table);
+	go.table.magic = go_programs[_i].magic;
+	go.table.words[3] = offsetof(struct go_table, names);
+	go.table.words[4] = sizeof(go.table);
+	for (size_t at = 32700; at < 32800; at++) {
+		memset(go.table.names, 0, sizeof(go.table.names));
+		strcpy(go.table.names, "runtime.main");
+		(void)snprintf(go.table.names + at, 32, "%s", go_programs[_i].function);
+		ck_assert_int_eq(pwrite(fd, &go, sizeof(go), 0), sizeof(go));
+		ck_assert_int_eq(elf_is_go_without_signals(fd), go_programs[_i].is_without_signals);
+	}
+	fd_close(&fd);
+}
+END_TEST
+
 START_TEST(other_classes_are_foreign)
 {
 	struct image im = plain_image();
@@ -217,6 +260,8 @@ main(void)
 	tcase_add_test(t, the_loader_is_named);
 	tcase_add_test(t, without_a_loader_it_is_static);
 	tcase_add_test(t, go_is_known_by_its_note_or_its_section);
+	tcase_add_loop_test(t, a_go_program_shows_whether_it_handles_signals, 0,
+	    sizeof(go_programs) / sizeof(*go_programs));
 	tcase_add_test(t, other_classes_are_foreign);
 	tcase_add_test(t, what_makes_no_sense_is_none);
 	tcase_add_test(t, notes_with_wrong_lengths_end);

@@ -16,6 +16,11 @@
 #define NATIVE_CLASS (sizeof(void *) == 8 ? ELFCLASS64 : ELFCLASS32)
 #define NATIVE_ORDER (__BYTE_ORDER == __LITTLE_ENDIAN ? ELFDATA2LSB : ELFDATA2MSB)
 
+#define GO_1_16_MAGIC 0xfffffffa
+#define GO_1_18_MAGIC 0xfffffff0
+#define GO_1_20_MAGIC 0xfffffff1
+#define GO_NAMES_MAX  (16 * 1024 * 1024) /* bytes */
+
 /* 1: all of it; 0: the file ends before; negative errno. */
 static int
 read_at(int fd, void *buf, size_t len, uint64_t at)
@@ -96,25 +101,26 @@ look_at_segments(int fd, const ElfW(Ehdr) * h, struct elf *e)
 	return r;
 }
 
-/* A build id may be left out, the section that has the versions of its modules is always there. What
- * is wrong with sections does not matter to a loader. */
-static void
-look_for_go_section(int fd, const ElfW(Ehdr) * h, struct elf *e)
+/* What is wrong with sections does not matter to a loader, so it only means that none is found. */
+static bool
+find_section(int fd, const ElfW(Ehdr) * h, const char *wanted, ElfW(Shdr) * ret)
 {
-	static const char wanted[] = ".go.buildinfo";
-	ElfW(Shdr) names, s;
-	char name[sizeof(wanted)];
+	size_t size = strlen(wanted) + 1;
+	ElfW(Shdr) names;
+	char name[32];
 
-	if (h->e_shnum > HEADERS_MAX || h->e_shentsize != sizeof(s) ||
+	if (h->e_shnum > HEADERS_MAX || h->e_shentsize != sizeof(*ret) ||
 	    h->e_shstrndx >= h->e_shnum ||
-	    read_at(fd, &names, sizeof(names), h->e_shoff + h->e_shstrndx * sizeof(s)) != 1)
-		return;
-	for (uint64_t i = 0; i < h->e_shnum && !e->is_go; i++) {
-		if (read_at(fd, &s, sizeof(s), h->e_shoff + i * sizeof(s)) != 1)
-			return;
-		e->is_go = read_at(fd, name, sizeof(name), names.sh_offset + s.sh_name) == 1 &&
-		           memcmp(name, wanted, sizeof(wanted)) == 0;
+	    read_at(fd, &names, sizeof(names), h->e_shoff + h->e_shstrndx * sizeof(*ret)) != 1)
+		return false;
+	for (uint64_t i = 0; i < h->e_shnum && size <= sizeof(name); i++) {
+		if (read_at(fd, ret, sizeof(*ret), h->e_shoff + i * sizeof(*ret)) != 1)
+			return false;
+		if (read_at(fd, name, size, names.sh_offset + ret->sh_name) == 1 &&
+		    memcmp(name, wanted, size) == 0)
+			return true;
 	}
+	return false;
 }
 
 int
@@ -137,9 +143,68 @@ elf_read(int fd, struct elf *ret)
 	if (ret->is_foreign)
 		return 1;
 	r = look_at_segments(fd, &head.h, ret);
+	/* A build id may be left out, but the section with the versions of its modules is always there. */
 	if (r == 1 && !ret->is_go)
-		look_for_go_section(fd, &head.h, ret);
+		ret->is_go = find_section(fd, &head.h, ".go.buildinfo", &(ElfW(Shdr)){0});
 	return r;
+}
+
+/* Finds the names of a Go program's functions, which even a stripped one has. The layout is pcHeader in Go's
+ * runtime/symtab.go. */
+static bool
+find_go_names(int fd, uint64_t *ret_at, uint64_t *ret_len)
+{
+	struct {
+		uint32_t magic, sizes;
+		uintptr_t words[5];
+	} header;
+	const uintptr_t *bounds;
+	ElfW(Shdr) table;
+	ElfW(Ehdr) h;
+
+	if (read_at(fd, &h, sizeof(h), 0) != 1 || h.e_ident[EI_CLASS] != NATIVE_CLASS)
+		return false;
+	if (!find_section(fd, &h, ".gopclntab", &table) &&
+	    !find_section(fd, &h, ".data.rel.ro.gopclntab", &table))
+		return false;
+	if (read_at(fd, &header, sizeof(header), table.sh_offset) != 1)
+		return false;
+	if (header.magic == GO_1_18_MAGIC || header.magic == GO_1_20_MAGIC)
+		bounds = &header.words[3];
+	else if (header.magic == GO_1_16_MAGIC)
+		bounds = &header.words[2];
+	else
+		return false;
+	*ret_at = table.sh_offset + bounds[0];
+	*ret_len = bounds[1] - bounds[0];
+	return *ret_len <= GO_NAMES_MAX;
+}
+
+bool
+elf_is_go_without_signals(int fd)
+{
+	static const char *const handling[] = {
+	    "os/signal.Notify", "os/signal.signal_enable", "os/signal.signal_ignore",
+	    "_linux_lib", /* the entry of a Go library, whose C program may have handlers */
+	};
+	char chunk[32 * 1024];
+	const size_t overlap = 32; /* so that no name is missed at the end of a chunk */
+	bool has_runtime = false;
+	uint64_t at, len;
+
+	if (!find_go_names(fd, &at, &len))
+		return false;
+	for (uint64_t done = 0; done < len; done += sizeof(chunk) - overlap) {
+		size_t n = len - done < sizeof(chunk) ? (size_t)(len - done) : sizeof(chunk);
+
+		if (read_at(fd, chunk, n, at + done) != 1)
+			return false;
+		for (size_t i = 0; i < sizeof(handling) / sizeof(*handling); i++)
+			if (memmem(chunk, n, handling[i], strlen(handling[i]) + 1))
+				return false;
+		has_runtime |= memmem(chunk, n, "runtime.main", sizeof("runtime.main")) != NULL;
+	}
+	return has_runtime;
 }
 
 /* Returns the offset of the function's name in the table's strings, or 0. */

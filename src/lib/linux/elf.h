@@ -23,6 +23,9 @@ struct elf {
 /* 1: *ret is filled. 0: no ELF file, or one that is cut off or makes no sense. Negative errno: it
  * can't be read. */
 int elf_read(int fd, struct elf *ret);
+/* Returns true if the file is known to be a Go program that neither handles nor ignores any signal through
+ * os/signal. This reads all its function names, which may be megabytes. */
+bool elf_is_go_without_signals(int fd);
 /* Looks up an address, as the file has it, in the symbol tables. Returns true with the name of its function,
  * cut to size - 1 bytes. */
 bool elf_find_function(int fd, uint64_t address, char *name, size_t size);

@@ -21,6 +21,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "lib/linux/elf.h"
 #include "lib/util/array.h"
 #include "lib/util/cpus.h"
 #include "lib/util/fd.h"
@@ -220,10 +221,61 @@ proc_is_dying(pid_t pid)
 	       status_has_signal(pid, "ShdPnd:", SIGKILL) == 1;
 }
 
+#define KNOWN_PROGRAMS 8
+
+/* A drain asks many times, so the answers for the last few programs are kept. */
+static bool
+runs_go_without_signals(pid_t pid)
+{
+	static struct {
+		dev_t dev;
+		ino_t ino;
+		struct timespec changed;
+		bool answer;
+	} known[KNOWN_PROGRAMS];
+	static size_t next;
+	struct procfs exe;
+	struct stat st;
+	size_t i = 0;
+
+	if (procfs_open(&exe, pid, "exe") < 0 || fstat(exe.fd, &st) < 0) {
+		procfs_close(&exe);
+		return false;
+	}
+	while (i < KNOWN_PROGRAMS &&
+	       (known[i].dev != st.st_dev || known[i].ino != st.st_ino ||
+	           memcmp(&known[i].changed, &st.st_ctim, sizeof(st.st_ctim)) != 0))
+		i++;
+	if (i == KNOWN_PROGRAMS) {
+		i = next++ % KNOWN_PROGRAMS;
+		known[i].dev = st.st_dev;
+		known[i].ino = st.st_ino;
+		known[i].changed = st.st_ctim;
+		known[i].answer = elf_is_go_without_signals(exe.fd);
+	}
+	procfs_close(&exe);
+	return known[i].answer;
+}
+
+/* Returns 1 or 0, or -1 if that cannot be seen. */
+static int
+catches_signal(pid_t pid, int signal)
+{
+	int is_caught = status_has_signal(pid, "SigCgt:", signal);
+
+	/* Go's runtime catches these three only to die of them, unless the program asks for them. */
+	if (is_caught != 1 || (signal != SIGTERM && signal != SIGINT && signal != SIGHUP))
+		return is_caught;
+	/* It also catches SIGPWR. Few other programs do, so their files are never read. */
+	if (status_has_signal(pid, "SigCgt:", SIGPWR) != 1)
+		return 1;
+	return !runs_go_without_signals(pid);
+}
+
 bool
 proc_has_handler(pid_t pid, int signal)
 {
-	return status_has_signal(pid, "SigCgt:", signal) == 1;
+	return catches_signal(pid, signal) == 1;
 }
 
 bool
@@ -231,8 +283,7 @@ proc_has_default_action(pid_t pid, int signal)
 {
 	char function[64];
 
-	if (status_has_signal(pid, "SigCgt:", signal) != 0 ||
-	    status_has_signal(pid, "SigIgn:", signal) != 0 ||
+	if (catches_signal(pid, signal) != 0 || status_has_signal(pid, "SigIgn:", signal) != 0 ||
 	    status_has_signal(pid, "SigBlk:", signal) != 0)
 		return false;
 	/* During sigwait() the kernel unblocks the signals that the thread is waiting for. */

@@ -41,7 +41,8 @@ bool proc_has_ended(pid_t pid);
 /* Returns true if process pid was killed or is exiting, and is no zombie yet: it may still hold its locks
  * and sockets. Returns false, too, if that can't be seen. */
 bool proc_is_dying(pid_t pid);
-/* Returns true if process pid has a handler for the signal. Returns false, too, if that can't be seen. */
+/* Returns true if process pid has a handler for the signal. Returns false, too, if that can't be seen.
+ * Here and below, a handler that only ends a Go program does not count. */
 bool proc_has_handler(pid_t pid, int signal);
 /* Returns true if the signal is known to have its default effect on process pid: the process does not catch,
  * ignore or block it (as for signalfd(2)), and is not waiting in sigwait(3). */
