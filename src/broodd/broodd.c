@@ -669,7 +669,7 @@ take_over(int record_fd, struct loop_options *o)
 	o->source.selected = apps =
 	    json_is_string(selected) ? mem_strdup(json_string_value(selected)) : NULL;
 	o->dev = json_is_true(json_object_get(master, "dev"));
-	o->source.check_owner = geteuid() == 0 && !o->adhoc;
+	o->source.check_owner = geteuid() == 0;
 	rundir_find_places(conf->master.run_dir, &o->places);
 	for (size_t i = 0; i < o->places.own; i++)
 		if (strcmp(o->places.at[i], o->run_dir) == 0)
@@ -753,7 +753,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .selected = a->apps,
 	    .watches = a->watch,
 	    .has_terminal = a->terminal,
-	    .check_owner = geteuid() == 0 && !a->adhoc,
+	    .check_owner = geteuid() == 0,
 	    .warnings = &warnings,
 	};
 	recalled_keep_if_same(&o->recalled, &o->source, o->directory, NULL);

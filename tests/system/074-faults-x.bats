@@ -283,6 +283,39 @@ END
 	stop_master
 }
 
+@test "X4 root checks the file behind its link, and the environment files of a command line" {
+	need_facility users
+	web_conf
+	install -d -o 65534 theirs
+	mv "$CONF" theirs/real.conf
+	ln -s "$T/theirs/real.conf" "$CONF"
+	fails_with 78 'its directory is owned by user 65534'
+	chown 0 theirs
+	broodd -t -c "$CONF"
+
+	echo A=1 > theirs/.env
+	chown -R 65534:65534 theirs
+	job=(timeout 60 brood run -l none --set restart=never --set master.exit_when=all-exited --env-file "$T/theirs/.env" -- true)
+	run -78 "${job[@]}"
+	[[ $output == *'.env is owned by user 65534'* ]]
+	# In that user's own project, root runs what that user wants anyway.
+	cd theirs
+	chmod g+w . .env
+	"${job[@]}"
+	chmod o+w .env
+	run -78 "${job[@]}"
+	[[ $output == *'.env is writable by others'* ]]
+}
+
+@test "a dotenv file that expands to more than 2 MiB is refused" {
+	printf 'A=%0100000d\n' 0 > .env
+	seq -f 'V%g=${A}' 19 >> .env
+	MORE=$'dotenv_expand = yes\ndotenv = .env' web_conf
+	broodd -t -c "$CONF"
+	seq -f 'V%g=${A}' 4000 >> .env
+	fails_with 78 '.env:21:1: the values exceed 2 MiB'
+}
+
 # ---- X5, X6: what a launcher hands down
 
 @test "X5 what the master inherited is not handed on" {

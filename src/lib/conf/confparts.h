@@ -26,6 +26,7 @@ struct str;
 #define SECTION_LEN_MAX   52 /* "app:" and a name */
 #define SECTIONS_MAX      1024
 #define ENV_MAX           4096 /* variables of one app */
+#define DOTENV_BYTES_MAX  (2 * 1024 * 1024) /* of one app, expanded; execve(2) takes about as much */
 #define INCLUDE_DEPTH_MAX 8
 #define ERRORS_MAX        100
 #define KEYS_MAX          160 /* rows of the schema, at most */
@@ -63,6 +64,7 @@ struct raw_section {
 	size_t first_entry; /* the index that its first entry has, or would have */
 	struct conf_app *app; /* SECTION_APP */
 	const struct known_server *server; /* that the app's command starts, or NULL */
+	size_t dotenv_bytes; /* of all values that its dotenv files have had */
 	struct conf_hook *hook; /* SECTION_HOOK */
 	size_t seen[KEYS_MAX]; /* by row of the schema: entry that set it, plus 1 */
 	bool refused; /* an entry has an error, so it can't be said whether the keys fit together */

@@ -246,6 +246,7 @@ add_referenced(const void *arg, const char *name, struct str *out)
 static int
 take_dotenv(const struct value *v, const struct source_file *file, char *data, size_t len)
 {
+	size_t *total_bytes = &v->load->raw.sections[v->entry->section].dotenv_bytes;
 	struct place at = {.file = file, .col = 1};
 	enum dotenv_item item;
 	struct dotenv d;
@@ -256,6 +257,13 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 		dotenv_expand(&d, add_referenced, v);
 	while (r == 0 && !dotenv_failed(&d) && (item = dotenv_next(&d)) != DOTENV_END) {
 		at.line = d.line;
+		/* Values that are skipped or replaced count too, because expanding them takes time. */
+		*total_bytes += d.value.len;
+		if (*total_bytes > (size_t)DOTENV_BYTES_MAX) {
+			load_error(v->load, &at,
+			    "the values exceed 2 MiB in total, the limit for an app's dotenv files");
+			break;
+		}
 		if (item == DOTENV_PAIR)
 			r = set_verbatim(
 			    v, &at, str_text(&d.name), str_text(&d.value), d.value.len);

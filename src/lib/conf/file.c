@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/linux/cred.h"
@@ -67,8 +68,61 @@ check_kind(const struct stat *st, struct err *e)
 	return 0;
 }
 
+/* user: a name or a number. */
+static bool
+is_user(const char *user, uid_t uid)
+{
+	struct passwd entry, *found = NULL;
+	char buffer[4096];
+	uint64_t number;
+
+	if (getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) == 0 && found)
+		return found->pw_uid == uid;
+	return units_parse_uint(user, UINT32_MAX, &number) == 0 && number == uid;
+}
+
+/* Who may change a file that root reads, besides root. */
+struct trust {
+	const char *user; /* the app's, or NULL */
+	/* The directory of an app from the command line, or NULL. Whoever may change it decides what root runs
+	 * there anyway, as with sudo in a user's project. */
+	const struct stat *home;
+};
+
+static bool
+is_trusted_owner(const struct trust *t, uid_t uid)
+{
+	if (uid == 0 || uid == geteuid())
+		return true;
+	return t->home && (uid == t->home->st_uid || (t->user && is_user(t->user, uid)));
+}
+
+static bool
+others_may_write(const struct trust *t, const struct stat *st)
+{
+	if (st->st_mode & S_IWOTH)
+		return true;
+	if (!(st->st_mode & S_IWGRP))
+		return false;
+	if (!t->home)
+		return true;
+	/* Docker's COPY gives files to root's group, and keeps their modes. */
+	if (st->st_gid == 0)
+		return false;
+	return st->st_gid != t->home->st_gid || !(t->home->st_mode & S_IWGRP);
+}
+
+/* Kubernetes mounts a ConfigMap read-only, with mode 0777. */
+static bool
+is_read_only(const char *path)
+{
+	struct statvfs fs;
+
+	return statvfs(path, &fs) == 0 && (fs.f_flag & ST_RDONLY);
+}
+
 static int
-check_directory(const char *path, uid_t owner, struct err *e)
+check_directory(const char *path, const struct trust *t, uid_t owner, struct err *e)
 {
 	const char *slash = strrchr(path, '/');
 	char *dir = mem_strdup(path);
@@ -83,44 +137,53 @@ check_directory(const char *path, uid_t owner, struct err *e)
 		dir[slash == path ? 1 : slash - path] = '\0';
 	if (stat(dir, &st) == -1)
 		r = err_set(e, -errno, "cannot access its directory: %s", strerror(errno));
-	else if ((st.st_mode & 022) && !(st.st_mode & S_ISVTX))
+	else if (others_may_write(t, &st) && !(st.st_mode & S_ISVTX) && !is_read_only(dir))
 		r = err_set(
 		    e, -EPERM, "its directory is writable by others; run chmod go-w %s", dir);
-	else if (st.st_uid != 0 && st.st_uid != geteuid() && st.st_uid != owner)
-		r = err_set(e, -EPERM, "its directory is owned by user %ju; fix it with chown",
-		    (uintmax_t)st.st_uid);
+	else if (!is_trusted_owner(t, st.st_uid) && st.st_uid != owner)
+		r = err_set(e, -EPERM, "its directory is owned by user %ju; run chown root %s",
+		    (uintmax_t)st.st_uid, dir);
 	mem_free(dir);
 	return r;
 }
 
-/* user: a name or a number. */
-static bool
-is_user(const char *user, uid_t uid)
+/* A link's directory says nothing about who can replace the file behind it. */
+static int
+check_real_directory(
+    const char *path, const struct stat *st, const struct trust *t, uid_t owner, struct err *e)
 {
-	struct passwd entry, *found = NULL;
-	char buffer[4096];
-	uint64_t number;
+	char *real = realpath(path, NULL);
+	struct stat found;
+	int r;
 
-	if (getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) == 0 && found)
-		return found->pw_uid == uid;
-	return units_parse_uint(user, UINT32_MAX, &number) == 0 && number == uid;
+	if (real && stat(real, &found) == 0 && found.st_dev == st->st_dev &&
+	    found.st_ino == st->st_ino)
+		r = check_directory(real, t, owner, e);
+	else
+		r = err_set(e, -EAGAIN, "changed while it was being read; try again");
+	free(real);
+	return r;
 }
 
 /* A user who can write the file could run code with our rights (X4), unless the file affects only
  * that user's own programs. If that user owns the directory, they must also own the open file,
  * unless rule has allowed a link to it. */
 static int
-check_trust(const char *path, const struct stat *st, const char *user,
+check_trust(const char *path, const struct stat *st, const struct trust *t,
     const struct safepath *rule, struct err *e)
 {
-	if (st->st_uid != 0 && st->st_uid != geteuid() && !(user && is_user(user, st->st_uid)))
+	uid_t owner = rule->links[0].user != 0 ? rule->user : st->st_uid;
+	int r;
+
+	if (!is_trusted_owner(t, st->st_uid) && !(t->user && is_user(t->user, st->st_uid)))
 		return err_set(e, -EPERM,
 		    "is owned by user %ju; chown it to root or to the user that %s runs as",
-		    (uintmax_t)st->st_uid, user ? "the app" : "brood");
-	if (st->st_mode & 022)
+		    (uintmax_t)st->st_uid, t->user ? "the app" : "brood");
+	if (others_may_write(t, st))
 		return err_set(e, -EPERM, "is writable by others (mode %04o); run chmod go-w %s",
 		    (unsigned)st->st_mode & 07777, path);
-	return check_directory(path, rule->links[0].user != 0 ? rule->user : st->st_uid, e);
+	r = check_directory(path, t, owner, e);
+	return r < 0 ? r : check_real_directory(path, st, t, owner, e);
 }
 
 /* A memory file has no name and mode 0777, but only those who have a descriptor can write to it. */
@@ -133,20 +196,16 @@ is_passed_without_name(const char *path, const struct stat *st)
 
 /* Returns a descriptor or a negative errno. */
 static int
-open_path(const struct conf_source *src, const char *path, struct safepath *rule, struct err *e)
+open_path(const char *path, struct safepath *rule, struct err *e)
 {
-	char *located = src->locate ? src->locate(src->locate_arg, path, rule) : NULL;
 	int number = path_to_fd(path), fd;
 
-	if (src->locate && !located)
-		return -ENOMEM;
 	/* A descriptor is read where it is, with pread(): the same memory file can be read again
 	 * at the next reload, also where /proc is missing. */
 	if (number < 0)
-		fd = safepath_open(rule, located ? located : path, O_RDONLY | O_NONBLOCK | O_NOCTTY, e);
+		fd = safepath_open(rule, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, e);
 	else if ((fd = fcntl(number, F_DUPFD_CLOEXEC, 3)) == -1)
 		fd = err_set(e, -errno, "%s", strerror(errno));
-	free(located);
 	return fd < 0 ? err_wrap(e, fd, "cannot be read") : fd;
 }
 
@@ -191,22 +250,31 @@ file_read(const struct conf_source *src, const char *path, bool check_owner,
     const struct conf_app *app, char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino,
     struct err *e)
 {
-	const char *user = app ? app->user : NULL;
+	struct trust trust = {.user = app ? app->user : NULL};
 	struct cred_user reader;
-	struct safepath rule = safepath_find_reader(user, app ? app->group : NULL, &reader);
-	int fd = open_path(src, path, &rule, e), r;
-	char *data = NULL;
-	struct stat st;
+	struct safepath rule = safepath_find_reader(trust.user, app ? app->group : NULL, &reader);
+	char *located = NULL, *data = NULL;
+	const char *opened = path;
+	struct stat st, home;
+	int fd, r;
 
+	if (src->locate && path_to_fd(path) < 0)
+		opened = located = src->locate(src->locate_arg, path, &rule);
+	fd = opened ? open_path(opened, &rule, e) : -ENOMEM;
 	cred_user_free(&reader);
 	if (fd == -EPERM && app && src->refused_links)
 		add_refusal(src->refused_links, app, path, e);
-	if (fd < 0)
+	if (fd < 0) {
+		free(located);
 		return fd;
+	}
 	r = fstat(fd, &st) == -1 ? err_set(e, -errno, "cannot be read: %s", strerror(errno))
 	                         : check_kind(&st, e);
+	if (app && src->label && stat(app->directory ? app->directory : ".", &home) == 0)
+		trust.home = &home;
 	if (r == 0 && check_owner && !is_passed_without_name(path, &st))
-		r = check_trust(path, &st, user, &rule, e);
+		r = check_trust(opened, &st, &trust, &rule, e);
+	free(located);
 	if (r == 0) {
 		data = mem_alloc((size_t)st.st_size + 1);
 		r = data ? read_whole(fd, &st, data, e) : -ENOMEM;

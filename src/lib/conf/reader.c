@@ -582,6 +582,8 @@ int
 reader_load_file(struct load *l, const char *path, const char *label,
     const struct source_file *parent, const struct place *from)
 {
+	/* brood itself has written the text of an app from the command line. */
+	bool checks_owner = l->src->check_owner && !label;
 	struct source_file *file = load_add_file(l, path, label, parent);
 	struct err e = {0};
 	char *data;
@@ -600,7 +602,7 @@ reader_load_file(struct load *l, const char *path, const char *label,
 		code = data ? 0 : -ENOMEM;
 	} else {
 		code = file_read(
-		    l->src, path, l->src->check_owner, NULL, &data, &len, &file->dev, &file->ino, &e);
+		    l->src, path, checks_owner, NULL, &data, &len, &file->dev, &file->ino, &e);
 	}
 	if (code == 0 && len == 0) {
 		mem_free(data);
@@ -614,7 +616,7 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	}
 	if (code)
 		return read_error(l, file, from, code, &e);
-	if (l->src->check_owner && l->src->warnings)
+	if (checks_owner && l->src->warnings)
 		file_warn_of_link(l, file);
 	if (!from && l->src->keeps_text && !(l->conf->source = mem_strdup(data)))
 		l->no_memory = true;
