@@ -110,6 +110,8 @@ judge_head_start(struct sim *s, const struct action *a)
 		return;
 	if (w->since_us < s->now) /* it has waited */
 		return;
+	if (w->slot->last_code == 0) /* it works in batches */
+		return;
 	for (unsigned i = 0; i < w->app->slots_len; i++) {
 		const struct worker *other = w->app->slots[i]->current;
 
