@@ -614,10 +614,24 @@ START_TEST(workers_wait_again_only_if_the_program_did_open_a_unix_socket)
 }
 END_TEST
 
+START_TEST(a_worker_that_exits_0_before_it_is_ready_does_not_wait_again)
+{
+	start_on_unix_socket();
+	later(2 * SEC);
+	spawned(2);
+	spawned(3);
+	later(2 * SEC);
+	exited(3, _i, 0);
+	later(SEC);
+	ck_assert_uint_eq(core->pending_spawns, _i == 0 ? 1 : 0);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
 	tcase_add_loop_test(tc, loading_time_is_not_silence, 0, 2);
+	tcase_add_loop_test(tc, a_worker_that_exits_0_before_it_is_ready_does_not_wait_again, 0, 2);
 	tcase_add_loop_test(
 	    tc, the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it, 0, 2);
 	tcase_add_test(tc, a_busy_job_with_a_low_priority_is_ready_by_the_clock);
