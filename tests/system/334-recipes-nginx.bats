@@ -25,7 +25,7 @@ start_site() {
 	retry_until 60 answers
 }
 
-# Eight clients that never pause keep the server's two workers busy.
+# reloads_while_busy [COMMAND]: eight clients that never pause keep the server's two workers busy.
 reloads_while_busy() {
 	local load before
 
@@ -35,7 +35,7 @@ reloads_while_busy() {
 	retry_until 20 load_runs "$load"
 	for _ in 1 2; do
 		before=$(worker 0)
-		timeout 120 brood -i "$NAME" reload web
+		timeout 120 brood -i "$NAME" "${1:-reload}" web
 		retry_until 60 app_is .leaving 0
 		[ "$(worker 0)" != "$before" ]
 	done
@@ -55,12 +55,41 @@ enter_php_site() {
 	export PHP_FPM=${fpm[0]}
 	enter_site php-fpm
 	sed -i '/^user = /d; /^group = /d' php-fpm.conf
-	sed -i '/^command = /s/$/ --allow-to-run-as-root/' "$CONF"
+	# A busy PHP-FPM is cut off after a quarter of stop_timeout.
+	sed -i '/^command = /s/$/ --allow-to-run-as-root/; s/^stop_timeout.*/stop_timeout = 30s/' "$CONF"
 }
 
 @test "uwsgi-nginx: no request fails when busy workers are reloaded" {
 	need uwsgi uwsgi_python3
 	enter_site uwsgi-nginx
+	start_site
+	reloads_while_busy
+}
+
+@test "uwsgi-nginx: the same holds for a single process that binds the socket itself" {
+	need uwsgi uwsgi_python3
+	enter_site uwsgi-nginx
+	sed -i "s|--master --processes [^ ]*|--threads 2 --chmod-socket=666|; s|fd://3|$T/web.sock|; /^listen/d; /^take/d" "$CONF"
+	start_site
+	reloads_while_busy
+}
+
+# Nobody else accepts then, so the old server is cut off after a quarter of stop_timeout.
+@test "uwsgi-nginx: the same holds in a restart" {
+	need uwsgi uwsgi_python3
+	enter_site uwsgi-nginx
+	sed -i 's/^stop_timeout.*/stop_timeout = 30s/' "$CONF"
+	start_site
+	reloads_while_busy restart
+}
+
+@test "unicorn: the same holds on a UNIX socket without any setting" {
+	need unicorn
+	enter_site uwsgi-nginx
+	echo 'run ->(env) { sleep 0.2; [200, {"content-length" => "2"}, ["ok"]] }' > "$T/config.ru"
+	sed -i 's|uwsgi_pass \([^;]*\)|proxy_pass http://\1|' nginx.conf
+	printf '%s\n' '[master]' "name = $NAME" '[app:web]' 'workers = 1' 'stop_timeout = 1h' \
+		"command = unicorn -E production -l $T/web.sock $T/config.ru" > "$CONF"
 	start_site
 	reloads_while_busy
 }

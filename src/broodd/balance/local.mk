@@ -7,6 +7,8 @@ src_broodd_balance_libbalance_a_SOURCES = \
 	src/broodd/balance/backlog.h \
 	src/broodd/balance/balance.c \
 	src/broodd/balance/balance.h \
+	src/broodd/balance/cutoff.c \
+	src/broodd/balance/cutoff.h \
 	src/broodd/balance/draining.c \
 	src/broodd/balance/draining.h \
 	src/broodd/balance/epollset.c \
