@@ -572,6 +572,19 @@ shim_accept4(int fd, struct sockaddr *sa, socklen_t *len, int flags)
 	return take(fd, sa, len, flags);
 }
 
+/* Returns true if fd is a UNIX listener of the master, which other workers need. */
+static bool
+is_needed_by_others(int fd)
+{
+	int saved = errno;
+	bool is_needed = option(fd, SOL_SOCKET, SO_ACCEPTCONN) == 1 &&
+	                 option(fd, SOL_SOCKET, SO_DOMAIN) == AF_UNIX &&
+	                 syscall(SYS_listen, fd, BIND_ASK_BACKLOG, 0) != 0 && errno == EISCONN;
+
+	errno = saved;
+	return is_needed;
+}
+
 /* Shut down, the slot's socket would be lost to all who hold it: the program gets one of its own
  * that is as dead. Only a thread that waits in accept() can be woken by nothing else than the real
  * thing; the master listens again then. A UNIX socket could not, so there the thread waits on. */
@@ -581,9 +594,9 @@ shim_shutdown(int fd, int how)
 	struct bind_listener *l = hold_listener(fd);
 	int saved = errno, domain, dead, r;
 
-	if (!l || how == SHUT_WR || l->at.kind == BIND_UDP)
+	if (how == SHUT_WR || (l ? l->at.kind == BIND_UDP : !is_needed_by_others(fd)))
 		return real()->shutdown(fd, how);
-	if (l->at.kind == BIND_TCP && __atomic_load_n(&l->waiting, __ATOMIC_RELAXED) > 0) {
+	if (l && l->at.kind == BIND_TCP && __atomic_load_n(&l->waiting, __ATOMIC_RELAXED) > 0) {
 		l->shut = true;
 		return real()->shutdown(fd, how);
 	}

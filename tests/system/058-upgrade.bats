@@ -176,7 +176,7 @@ END
 	start_master
 	ctl upgrade
 	retry_until 20 socket_answers
-	rm "$T/sockets/web"
+	rm "$T/sockets/.web.brood" "$T/sockets/web"
 	retry_until 20 socket_answers
 	log_has "$T/sockets/web was removed"
 	ctl upgrade

@@ -165,6 +165,9 @@ END
 	retry_until 20 unix_answers "$T/sockets/web"
 	rm "$T/sockets/web"
 	retry_until 20 unix_answers "$T/sockets/web"
+	run ! logged "was removed" # the spare link was enough
+	rm "$T/sockets/.web.brood" "$T/sockets/web"
+	retry_until 20 unix_answers "$T/sockets/web"
 	log_has "$T/sockets/web was removed"
 	stop_master
 	[ ! -e "$T/sockets/web" ]
@@ -188,7 +191,7 @@ END
 	local reload=$!
 	retry_until 20 grep -q new "$T/started"
 	# The check that recreates the control socket also finds that the listener is gone.
-	rm "$T/sockets/web" "$BROOD_RUN_DIR"/*.sock
+	rm "$T/sockets/.web.brood" "$T/sockets/web" "$BROOD_RUN_DIR"/*.sock
 	log_has 'was deleted and has been recreated'
 	rm "$T/hold"
 	wait "$reload"

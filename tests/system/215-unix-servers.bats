@@ -570,13 +570,19 @@ deploy_release() {
 }
 
 count_release_warnings() {
-	ctl events | grep -c 'app.sock is inside the release' || true
+	ctl events | grep -c 'each deploy loses clients' || true
 }
 
-@test "a socket inside a release draws one warning, and keeps its spelling" {
-	run -0 deploy_release 1
-	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
+@test "a socket inside a release keeps its spelling, and draws no warning" {
+	deploy_release 1
 	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/current/app.sock" ]
+	[ "$(count_release_warnings)" = 0 ]
+	ctl shutdown
+}
+
+@test "a path of listen that names one release draws one warning" {
+	run -0 deploy_release 1 "listen = unix:$T/releases/1/app.sock"
+	[[ $output == *"set listen = unix:$T/current/app.sock"* ]]
 	ctl reload
 	ctl upgrade
 	ctl reload
@@ -602,29 +608,38 @@ count_release_warnings() {
 	ctl shutdown
 }
 
-@test "a worker cannot delete a hard-linked socket after the last release has been pruned" {
-	# Unless the command names the socket, the first worker can delete it.
-	APP_COMMAND='python3 app.py app.sock' APP_WORKERS=1
+@test "no worker can delete a hard-linked socket after two deploys have pruned the earlier releases" {
+	local n worker workers master files
+
+	APP_COMMAND='python3 app.py app.sock'
 	deploy_release 1
 	# Gunicorn does this when it exits.
-	printf '%s\n' 'os.unlink(s.getsockname())' "open('$T/unlinked', 'w')" >> app.py
-	cp -al releases/1 releases/2
-	rm releases/2/app.py
-	deploy_release 2
-	retry_until 60 left_all
-	rm -r releases/1
-	worker=$(pids) master=$(json_of .pid status)
+	printf '%s\n' 'os.unlink(s.getsockname())' "open('$T/unlinked.%d' % os.getpid(), 'w')" >> app.py
+	for n in 2 3; do
+		cp -al "releases/$((n - 1))" "releases/$n"
+		rm "releases/$n/app.py"
+		deploy_release "$n"
+		retry_until 60 left_all
+		rm -r "releases/$((n - 1))"
+	done
+	workers=$(pids) master=$(json_of .pid status)
+	[ "$(wc -w <<< "$workers")" = 2 ]
 	kill -STOP "$master" # or it would restore the file
 	retry_until 20 grep -q '^State:.T' "/proc/$master/status"
-	kill -TERM "$worker"
-	retry_until 20 ended "$worker"
+	for worker in $workers; do
+		kill -TERM "$worker"
+		retry_until 20 ended "$worker"
+	done
 	files=$(ls current)
 	kill -CONT "$master"
-	[[ -e unlinked && $files == *app.sock* ]]
+	[[ $files == *app.sock* ]]
+	for worker in $workers; do
+		[ -e "unlinked.$worker" ]
+	done
 	ctl shutdown
 }
 
-@test "a release that binds a new socket and never accepts is refused" {
+@test "a release that binds the socket and never accepts is refused" {
 	APP_COMMAND='python3 app.py app.sock' APP_WORKERS=1
 	deploy_release 1
 	ctl reload
@@ -712,14 +727,6 @@ deleted_socket_returns() {
 	ctl shutdown
 }
 
-@test "a path of listen that is inside a release draws that warning too" {
-	run -0 deploy_release 1 "listen = unix:$T/current/app.sock"
-	[[ $output == *"$T/releases/1/app.sock is inside the release"* ]]
-	ctl reload
-	[ "$(count_release_warnings)" = 1 ]
-	ctl shutdown
-}
-
 @test "a socket behind a link that is no release link keeps its spelling, and draws no warning" {
 	mkdir disk
 	ln -s disk srv
@@ -728,5 +735,178 @@ deleted_socket_returns() {
 	ctl deploy
 	[ "$(json_of '.apps[0].listeners[].address' status)" = "unix:$T/srv/app.sock" ]
 	[ "$(count_release_warnings)" = 0 ]
+	ctl shutdown
+}
+
+@test "a socket in an owner-only directory is shared if the worker did not make that directory" {
+	mkdir -m 700 private
+	ln -s private/app.sock .
+	sed -i 's,"app.sock","private/app.sock",' app.py
+	start_app -n 1
+	[ -S private/.app.sock.brood ]
+	ctl reload
+	retry_until 20 left_all
+	retry_until 20 is_served
+	ctl shutdown
+}
+
+@test "a control socket in an owner-only directory is left alone if the worker serves elsewhere" {
+	mkdir -m 700 private
+	sed -i '/^s.listen()/a control = socket.socket(socket.AF_UNIX); control.bind("private/ctl"); control.listen(); open("opened", "w")' app.py
+	start_app -n 1
+	retry_until 20 test -e opened
+	[ "$(ls -A private)" = ctl ]
+	ctl shutdown
+}
+
+# Like uvicorn --workers, it deletes no file, and only its child calls listen().
+@test "a socket that the command names is shared although a child listens, even over a dead master's file" {
+	cat > app.py << 'END'
+import os, signal, socket, sys
+s = socket.socket(socket.AF_UNIX)
+os.umask(0o027)
+s.bind(sys.argv[1])
+if child := os.fork():
+    signal.signal(signal.SIGTERM, lambda *_: os.kill(child, signal.SIGKILL))
+    os.wait()
+    sys.exit()
+s.listen()
+while True:
+    with s.accept()[0] as c:
+        if c.recv(4096):
+            c.sendall(b"HTTP/1.0 200 OK\r\n\r\n%d" % os.getppid())
+END
+	python3 -c 'import socket; socket.socket(socket.AF_UNIX).bind("app.sock")'
+	ln app.sock .app.sock.brood
+	brood start -a web -n 1 --no-offer -- python3 app.py app.sock
+	is_served
+	[ "$(stat -c %a app.sock)" = 750 ]
+	ctl reload
+	retry_until 20 left_all
+	is_served
+	ctl shutdown
+}
+
+@test "a socket that the command names keeps the mode that fchmod() gave it" {
+	sed -i '/^os.chmod/d; s/^s.bind/os.fchmod(s.fileno(), 0o600); &/' app.py
+	brood start -a web -n 1 --no-offer -- python3 app.py app.sock
+	[ "$(stat -c %a app.sock)" = 600 ]
+	ctl shutdown
+}
+
+# The ACL lets user 12345 in. Like PHP-FPM, the program fails if the file has that entry already.
+@test "a socket with an ACL stays the program's own, and a reload stops the old worker first" {
+	cat > acl.py << 'END'
+import os, struct
+name = "system.posix_acl_access"
+entries = [(1, 6, -1), (2, 6, 12345), (4, 0, -1), (16, 6, -1), (32, 0, -1)]
+acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+def has(path):
+    return name in os.listxattr(path) and os.getxattr(path, name) == acl
+def add(path):
+    assert not has(path)
+    os.setxattr(path, name, acl)
+END
+	sed -i 's/^os.chmod.*/import acl; acl.add(path)/' app.py
+	touch jealous
+	start_app -n 1
+	ctl reload
+	retry_until 20 left_all
+	is_served
+	python3 -c 'import acl; assert acl.has("app.sock")'
+	ctl events | grep -q 'app.sock has an ACL'
+	ctl shutdown
+}
+
+@test "a directory's default ACL does not keep a socket from being shared" {
+	python3 - << 'END'
+import os, struct
+entries = [(1, 7, -1), (2, 7, 12345), (4, 0, -1), (16, 7, -1), (32, 0, -1)]
+os.mkdir("sockets")
+os.setxattr("sockets", "system.posix_acl_default", struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *e) for e in entries))
+END
+	sed -i 's,"app.sock","sockets/app.sock",' app.py
+	start_app -n 1
+	[ -S sockets/.app.sock.brood ]
+	ctl shutdown
+}
+
+@test "a worker's shutdown() does not end the socket for its successor, but works in a stop" {
+	sed -i '$a s.shutdown(socket.SHUT_RDWR); open("listens", "w").write(str(s.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN)))' app.py
+	brood start -a web -n 1 --no-offer -- python3 app.py app.sock
+	# The first worker runs without the preload module, so its socket has to be replaced.
+	ctl reload
+	retry_until 30 eval 'ctl events | grep -q "a worker shut down the socket"'
+	retry_until 30 eval '[[ $(ctl events) == *"generation 3 serves"* ]]'
+	retry_until 30 left_all
+	is_served
+	reloads_without_loss
+	is_served
+	[ "$(cat listens)" = 0 ]
+	ctl stop web
+	[ "$(cat listens)" = 1 ]
+	ctl shutdown
+}
+
+# It is socat only by its name.
+@test "socat, which is known to call shutdown(), loses nothing in its first reload either" {
+	sed -i -e '1i #!/usr/bin/env python3' -e '$a s.shutdown(socket.SHUT_RDWR)' app.py
+	install -m 755 app.py socat
+	brood start -a web -n 1 --no-offer -- ./socat UNIX-LISTEN:app.sock
+	reloads_without_loss
+	is_served
+	ctl shutdown
+}
+
+@test "the file of an inherited socket is restored when an old worker deletes it" {
+	sed -i '/^if socket.socket/,/^s.listen/c s = socket.socket(fileno=3)' app.py
+	start_app -n 1 -l "unix:$T/app.sock" --set take=fds
+	inode=$(stat -c %i app.sock)
+	ctl reload
+	retry_until 20 left_all
+	is_served
+	[ "$(stat -c %i app.sock)" = "$inode" ]
+	run ! grep 'was removed' <(ctl events)
+	ctl shutdown
+}
+
+# write_pool [LINE...]
+write_pool() {
+	FPM=(/usr/sbin/php-fpm*)
+	need "${FPM[0]}"
+	echo '<?php echo "hel" . "lo";' > index.php
+	printf '%s\n' '[global]' "error_log = $T/fpm.log" '[www]' "listen = $T/app.sock" 'pm = static' \
+		'pm.max_children = 2' "$@" > fpm.conf
+}
+
+@test "php-fpm starts although listen names its socket, which gets the pool's mode" {
+	write_pool 'listen.mode = 0640'
+	brood start -a web -n 2 -l "unix:$T/app.sock" -- "${FPM[0]}" -n -R -F -y "$T/fpm.conf"
+	[ "$(stat -c %a app.sock)" = 640 ]
+	reloads_without_loss fastcgi
+	[ "$(json_of '.apps[0].crashes' status)" = 0 ]
+	ctl shutdown
+}
+
+@test "php-fpm with FPM_SOCKETS keeps the file of its socket in a reload" {
+	write_pool
+	brood start -a web -n 1 -l "unix:$T/app.sock" -e "FPM_SOCKETS=$T/app.sock=3" -- \
+		"${FPM[0]}" -n -R -F -y "$T/fpm.conf"
+	reloads_without_loss fastcgi
+	reloads_without_loss fastcgi
+	ctl shutdown
+}
+
+@test "Puma on a TCP port can be reloaded although it has a control socket" {
+	plain_build_only
+	need puma
+	echo 'run ->(env) { [200, {}, ["ok"]] }' > config.ru
+	brood start -a web -n 1 --no-offer -- \
+		puma -b "tcp://127.0.0.1:$PORT" --control-url "unix://$T/control.sock" --control-token none
+	retry_until 60 test -S control.sock
+	ctl reload
+	retry_until 60 left_all
+	answers
+	retry_until 60 curl -sSf -m 20 --unix-socket control.sock http://localhost/stats
 	ctl shutdown
 }

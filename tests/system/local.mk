@@ -85,6 +85,7 @@ long_system_tests = \
 	tests/system/076-faults-w.bats \
 	tests/system/020-notify.bats \
 	tests/system/215-unix-servers.bats \
+	tests/system/337-socket-in-release.bats \
 	tests/system/161-node.bats \
 	tests/system/163-dialects.bats \
 	tests/system/240-sandbox.bats \

@@ -91,9 +91,9 @@ preload_prepare(struct preload *p, struct loop *l, const struct worker *w, struc
 	preload_done(p);
 	spec->traps = trap_may_copy() ? 0 : TRAP_WITH_OPTIONS;
 	str_add(&p->paths, "BROOD_BIND=");
-	has_paths = unixserver_add_paths(l, la->app->name, &p->paths) > 0;
-	loads = (has_paths || spec->traps != 0) && !la->plan.preloads &&
-	        extras_can_preload(la, EXTRAS_BIND_MODULE);
+	has_paths = unixserver_add_paths(l, la, &p->paths) > 0;
+	loads = (has_paths || unixserver_may_shut_down(l, la) || spec->traps != 0) &&
+	        !la->plan.preloads && extras_can_preload(la, EXTRAS_BIND_MODULE);
 	if (loads)
 		add_module(p, has_paths, spec);
 	if (has_paths ? !loads || listens_without_libc(l, w->app) : unixserver_is_expected(l, w))

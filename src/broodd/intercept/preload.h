@@ -7,6 +7,9 @@
  *
  * A worker must not delete the file of a shared UNIX socket. The module ignores such calls if the path
  * is known when the worker starts. Otherwise, or if it cannot be loaded, unlink() is trapped.
+ *
+ * Nor may it call shutdown() on such a socket. Only the module prevents that, because a trap would
+ * also catch the calls for connections.
  */
 #ifndef BROOD_INTERCEPT_PRELOAD_H
 #define BROOD_INTERCEPT_PRELOAD_H

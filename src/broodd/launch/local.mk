@@ -40,6 +40,8 @@ src_broodd_launch_liblaunch_a_SOURCES = \
 	src/broodd/launch/sandboxreport.h \
 	src/broodd/launch/servicedir.c \
 	src/broodd/launch/servicedir.h \
+	src/broodd/launch/socketlinks.c \
+	src/broodd/launch/socketlinks.h \
 	src/broodd/launch/sockets.c \
 	src/broodd/launch/spec.c \
 	src/broodd/launch/table.c

@@ -1,8 +1,8 @@
 /*
  * monitor: see the header.
  *
- * The epoll set costs nothing per connection, because with event mask 0 the kernel wakes it for HUP
- * and ERR alone. The event loop watches the descriptor of the set.
+ * The epoll set costs nothing per connection, because the kernel wakes it for hang-ups and errors
+ * alone. The event loop watches the descriptor of the set.
  *
  * When a socket leaves a steered group, the order of the group changes (R3), and if several leave,
  * the result depends on which left first. The ready list of the set has them in that order. The
@@ -72,6 +72,15 @@ find(struct monitor *g, int fd)
 
 	HASH_FIND_INT(g->by_fd, &fd, w);
 	return w;
+}
+
+static void
+forget(struct monitor *g, struct watched *w)
+{
+	if (w->down)
+		DL_DELETE(g->down, w);
+	HASH_DEL(g->by_fd, w);
+	mem_free(w);
 }
 
 /* --- the worker that did it ----------------------------------------------------------------- */
@@ -191,11 +200,13 @@ collect(struct monitor *g)
 }
 
 static int
-watch_fd(struct monitor *g, int fd)
+watch_socket(struct monitor *g, const struct watched *w)
 {
-	struct epoll_event ev = {.events = 0, .data.fd = fd};
+	/* SHUT_RD is enough to end a UNIX socket, and is no EPOLLHUP. */
+	struct epoll_event ev = {
+	    .events = w->ls->kind == LISTEN_UNIX ? EPOLLRDHUP : 0, .data.fd = w->fd};
 
-	return epoll_ctl(g->epoll_fd, EPOLL_CTL_ADD, fd, &ev) != 0 ? -errno : 0;
+	return epoll_ctl(g->epoll_fd, EPOLL_CTL_ADD, w->fd, &ev) != 0 ? -errno : 0;
 }
 
 static void
@@ -222,12 +233,30 @@ listen_again(struct monitor *g, struct watched *w)
 		return false;
 	}
 	if (w->lost)
-		(void)watch_fd(g, w->fd); /* it was in the set before, so there is room */
+		(void)watch_socket(g, w); /* it was in the set before, so there is room */
 	w->lost = w->down = false;
 	DL_DELETE(g->down, w);
 	if (w->ls->shape == LISTENER_STEERED)
 		listener_joined_group(w->ls, w->i);
 	return true;
+}
+
+static void
+give_up_unix(struct loop *l, struct listener *ls)
+{
+	const struct log_who who = {.app = ls->app, .slot = -1};
+	const struct app *a = core_find_app(l->core, ls->app);
+
+	monitor_remove(l, ls);
+	if (ls->is_lost)
+		return;
+	ls->is_lost = true;
+	listener_remove_file(ls);
+	if (!a || a->wanted != APP_RUN || l->core->shutdown != SHUTDOWN_NONE)
+		return;
+	tell(l, LOG_LEVEL_WARN, "listener_shut", &who,
+	    "%s: a worker shut down the socket; new workers will get a new one", ls->key);
+	l->host->restore_soon(l);
 }
 
 static void
@@ -238,6 +267,10 @@ raise_all(struct monitor *g)
 	struct watched *w, *next;
 
 	DL_FOREACH_SAFE (g->down, w, next) {
+		if (w->ls->kind == LISTEN_UNIX) {
+			give_up_unix(l, w->ls);
+			continue;
+		}
 		if (!listen_again(g, w))
 			continue;
 		/* Most often all are sockets of one listener, so steer it once, after the last. */
@@ -301,15 +334,6 @@ monitor_flush(struct loop *l, struct listener *ls, unsigned i, const int *reader
 /* --- watched sockets ------------------------------------------------------------------------ */
 
 static void
-forget(struct monitor *g, struct watched *w)
-{
-	if (w->down)
-		DL_DELETE(g->down, w);
-	HASH_DEL(g->by_fd, w);
-	mem_free(w);
-}
-
-static void
 watch(struct monitor *g, struct listener *ls, unsigned i)
 {
 	struct watched *w = mem_calloc(1, sizeof(*w));
@@ -322,7 +346,7 @@ watch(struct monitor *g, struct listener *ls, unsigned i)
 	HASH_ADD_INT(g->by_fd, fd, w);
 	if (!w->hh.tbl)
 		mem_free(w);
-	else if (watch_fd(g, w->fd) < 0)
+	else if (watch_socket(g, w) < 0)
 		forget(g, w);
 }
 
@@ -330,7 +354,7 @@ void
 monitor_add(struct loop *l, struct listener *ls, const char *app)
 {
 	(void)snprintf(ls->app, sizeof(ls->app), "%s", app);
-	if (!l->monitor || ls->kind != LISTEN_TCP)
+	if (!l->monitor || (ls->kind != LISTEN_TCP && !listener_owns_file(ls)))
 		return;
 	for (unsigned i = 0; i < ls->len; i++)
 		if (!find(l->monitor, ls->fds[i]))

@@ -1,8 +1,10 @@
 /*
  * monitor: makes a listening socket listen again when a worker has shut it down. All processes that
  * have the socket share its state, so shutdown() in one worker stops it for all (R8). A private
- * epoll set with event mask 0, which reports only hang-ups, watches every TCP listener of the
- * master.
+ * epoll set that reports only hang-ups watches every TCP listener of the master.
+ *
+ * A UNIX socket can never listen again. The monitor deletes its file instead, so that new workers
+ * get a new socket (broodd/restore.h).
  */
 #ifndef BROOD_LISTENER_MONITOR_H
 #define BROOD_LISTENER_MONITOR_H

@@ -13,6 +13,7 @@
 
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/portpolicy.h"
+#include "broodd/intercept/unixserver.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -276,6 +277,11 @@ ports_note_served(struct loop *l, worker_id worker)
 void
 ports_on_transition(struct loop *l, const struct action *a)
 {
+	const struct worker *w = core_find_worker(l->core, a->worker);
+
+	if (w && a->transition.of_worker && a->transition.from == WORKER_STARTING &&
+	    a->transition.to == WORKER_READY)
+		unixserver_on_ready(l, w);
 	ports_note_served(l, a->worker);
 	ports_review(l, a->app);
 }

@@ -154,8 +154,8 @@ unixsock_connect(const char *path)
 }
 
 /* There is no connectat(), so this goes through /proc. */
-static bool
-is_live_in(int dir, const char *path, int type)
+bool
+unixsock_is_live_in(int dir, const char *path, int type)
 {
 	char pinned[sizeof(((struct sockaddr_un *)0)->sun_path)];
 	int len = snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(path));
@@ -190,7 +190,7 @@ remove_stale(const struct unixsock_spec *spec, int dir, struct err *e)
 		 * would mistake its socket for a stale one; a datagram probe gets EPROTOTYPE. */
 		probe_type = SOCK_DGRAM;
 	}
-	if (spec->test_live && is_live_in(dir, spec->path, probe_type))
+	if (spec->test_live && unixsock_is_live_in(dir, spec->path, probe_type))
 		return err_set(e, -EADDRINUSE,
 		    "%s: another process is listening on it; stop it or choose another path",
 		    spec->path);

@@ -35,6 +35,8 @@ int unixsock_check_directory(const char *path, uid_t user, struct err *e);
 /* Returns true if a process holds the socket at path, or if that cannot be told. type is SOCK_STREAM
  * or SOCK_DGRAM. */
 bool unixsock_is_live(const char *path, int type);
+/* The same for the file with the name of path in the open directory dir. */
+bool unixsock_is_live_in(int dir, const char *path, int type);
 /* Returns true if path is missing, or leads to a stream socket that does not listen. Makes no connection. */
 bool unixsock_refuses(const char *path);
 /* Returns a nonblocking stream connection to path, or a negative errno: -EAGAIN if its queue is full. */
