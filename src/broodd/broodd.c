@@ -27,6 +27,8 @@
  *   --log-writer PATH         append standard input to PATH
  *   --log-rotation TEXT       the log writer's rotation settings
  *   --log-user UID            the user of the log writer's app
+ *   --log-fallback PATH       where the log writer continues once its directory is gone
+ *   --log-lost LINES:ERRNO    a loss that the log writer has to record
  *   --log-service NAME        send standard input to syslog or the journal
  *   --deputy                  run as the fork server
  *   --keeper                  run as the keeper
@@ -100,8 +102,8 @@ enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS, TASK_CONTEXT };
 
 struct arguments {
 	enum task task;
-	const char *config, *instance, *log_writer, *saved_name, *only, *apps, *context;
-	struct rotation log_rotation; /* with log_writer */
+	const char *config, *instance, *saved_name, *only, *apps, *context;
+	struct logwriter_settings log_writer;
 	uint64_t log_user;
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
@@ -131,6 +133,8 @@ enum long_option {
 	OPTION_LOG_WRITER,
 	OPTION_LOG_ROTATION,
 	OPTION_LOG_USER,
+	OPTION_LOG_FALLBACK,
+	OPTION_LOG_LOST,
 	OPTION_LOG_SERVICE,
 	OPTION_KEEPER,
 	OPTION_FORKSERVER,
@@ -170,6 +174,8 @@ static const struct option options[] = {
     {"log-writer", required_argument, NULL, OPTION_LOG_WRITER},
     {"log-rotation", required_argument, NULL, OPTION_LOG_ROTATION},
     {"log-user", required_argument, NULL, OPTION_LOG_USER},
+    {"log-fallback", required_argument, NULL, OPTION_LOG_FALLBACK},
+    {"log-lost", required_argument, NULL, OPTION_LOG_LOST},
     {"log-service", required_argument, NULL, OPTION_LOG_SERVICE},
     {"keeper", no_argument, NULL, OPTION_KEEPER},
     {"deputy", no_argument, NULL, OPTION_FORKSERVER},
@@ -284,14 +290,22 @@ take_option(struct arguments *a, int option)
 		parse_fd(a, "--ready-fd", optarg, &a->ready_fd);
 		break;
 	case OPTION_LOG_WRITER:
-		a->log_writer = optarg;
+		a->log_writer.path = optarg;
 		break;
 	case OPTION_LOG_ROTATION:
-		if (rotation_from_argument(optarg, &a->log_rotation) < 0)
+		if (rotation_from_argument(optarg, &a->log_writer.rotation) < 0)
 			a->exit_code = EXIT_USAGE;
 		break;
 	case OPTION_LOG_USER:
 		if (units_parse_uint(optarg, UINT32_MAX, &a->log_user) < 0)
+			a->exit_code = EXIT_USAGE;
+		a->log_writer.user = (uid_t)a->log_user;
+		break;
+	case OPTION_LOG_FALLBACK:
+		a->log_writer.fallback = optarg;
+		break;
+	case OPTION_LOG_LOST:
+		if (logwriter_parse_lost(optarg, &a->log_writer) < 0)
 			a->exit_code = EXIT_USAGE;
 		break;
 	case OPTION_LOG_SERVICE:
@@ -373,7 +387,7 @@ parse_arguments(int argc, char **argv)
 	}
 	if (a.exit_code < 0 && !a.config) {
 		a.config = access(LOCAL_CONF, F_OK) == 0 ? LOCAL_CONF : SYSTEM_CONF;
-		if (!a.log_writer && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
+		if (!a.log_writer.path && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
 		    !a.checks_record && !a.saved_name && a.record_fd < 0 && a.keeper_fd < 0 &&
 		    access(a.config, F_OK) != 0) {
 			fprintf(stderr, "broodd: no configuration file found: neither " LOCAL_CONF
@@ -791,10 +805,10 @@ help(const struct arguments *a)
 {
 	char title[PATH_MAX];
 
-	if (a->log_writer) {
-		(void)snprintf(title, sizeof(title), "broodd: log writer %s", a->log_writer);
+	if (a->log_writer.path) {
+		(void)snprintf(title, sizeof(title), "broodd: log writer %s", a->log_writer.path);
 		proc_set_title(title);
-		return logwriter_main(a->log_writer, (uid_t)a->log_user, &a->log_rotation);
+		return logwriter_main(&a->log_writer);
 	}
 	if (a->log_service) {
 		(void)snprintf(title, sizeof(title), "broodd: log writer %s",

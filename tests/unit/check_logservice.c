@@ -50,19 +50,17 @@ static void
 say(const char *line)
 {
 	struct logrecord r = {.mark = LOGRECORD_MARK, .app = "web", .slot = 2, .pid = 812};
-	char bytes[sizeof(r) + 100];
 
 	r.len = (uint32_t)strlen(line);
-	memcpy(bytes, &r, sizeof(r));
-	memcpy(bytes + sizeof(r), line, r.len);
-	ck_assert_int_eq(fd_write_all(feed, bytes, sizeof(r) + r.len), 0);
+	ck_assert_int_eq(fd_write_all(feed, (const char *)&r, sizeof(r)), 0);
+	ck_assert_int_eq(fd_write_all(feed, line, r.len), 0);
 }
 
 /* The next datagram; zeros in it become dots. */
 static const char *
 hear(void)
 {
-	static char text[4096];
+	static char text[32768];
 	struct pollfd p = {.fd = daemon_fd, .events = POLLIN};
 	ssize_t n;
 
@@ -101,6 +99,23 @@ START_TEST(syslog_gets_a_datagram_for_each_line)
 	    strncmp(text, "<27>", 4) == 0 && strstr(text, ": ERROR no stock"), "%s", text);
 	text = hear();
 	ck_assert_msg(strncmp(text, "<29>", 4) == 0 && strstr(text, ": noted"), "%s", text);
+	end_writer();
+}
+END_TEST
+
+START_TEST(syslog_gets_all_of_a_long_line_in_pieces)
+{
+	static char line[40002];
+	size_t len = 0;
+
+	memset(line, 'x', sizeof(line) - 2);
+	line[sizeof(line) - 2] = '\n';
+	start_daemon();
+	start_writer(LOGSERVICE_SYSLOG);
+	say(line);
+	for (int i = 0; i < 3; i++)
+		len += strlen(strchr(hear(), 'x'));
+	ck_assert_uint_eq(len, sizeof(line) - 2);
 	end_writer();
 }
 END_TEST
@@ -196,6 +211,7 @@ main(void)
 	TCase *t = tcase_create("logservice");
 
 	tcase_add_test(t, syslog_gets_a_datagram_for_each_line);
+	tcase_add_test(t, syslog_gets_all_of_a_long_line_in_pieces);
 	tcase_add_test(t, syslog_works_on_a_stream_socket_and_reconnects);
 	tcase_add_test(t, a_level_in_angle_brackets_is_text);
 	tcase_add_test(t, the_journal_gets_fields);

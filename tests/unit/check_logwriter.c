@@ -27,6 +27,7 @@ static pid_t writer;
 static int feed;
 static const char *log_path;
 static struct rotation rotation; /* of the next writer; each test has a process of its own */
+static struct logwriter_settings settings; /* likewise */
 static volatile time_t *clock_offset_s; /* shared with the writer; NULL: the real time */
 
 /* Replaces the C library's function. */
@@ -47,7 +48,8 @@ start_writer_at(const char *name, rlim_t size_limit)
 	struct rlimit limit = {.rlim_cur = size_limit, .rlim_max = RLIM_INFINITY};
 	int ends[2], complaints;
 
-	log_path = strcpy(path, in_dir(name));
+	settings.path = log_path = strcpy(path, in_dir(name));
+	settings.rotation = rotation;
 	ck_assert_int_eq(pipe2(ends, O_CLOEXEC), 0);
 	writer = fork();
 	if (writer == 0) {
@@ -57,7 +59,7 @@ start_writer_at(const char *name, rlim_t size_limit)
 			_exit(98);
 		fd_close(&ends[1]);
 		(void)setrlimit(RLIMIT_FSIZE, &limit);
-		_exit(logwriter_main(log_path, 0, &rotation));
+		_exit(logwriter_main(&settings));
 	}
 	fd_close(&ends[0]);
 	feed = ends[1];
@@ -736,6 +738,37 @@ START_TEST(rotation_continues_while_a_link_leads_nowhere)
 }
 END_TEST
 
+START_TEST(fallback_takes_over_from_a_deleted_directory)
+{
+	char fallback[PATH_MAX];
+
+	settings.fallback = strcpy(fallback, in_dir("2/web.log"));
+	ck_assert(mkdir(in_dir("1"), 0755) == 0 && mkdir(in_dir("2"), 0755) == 0);
+	start_writer_at("1/web.log", RLIM_INFINITY);
+	say("one\n");
+	wait_until(log_is("one\n"));
+	ck_assert(unlink(log_path) == 0 && rmdir(in_dir("1")) == 0);
+	say("two\n");
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_str_eq(read_file(fallback), "two\n");
+}
+END_TEST
+
+START_TEST(lost_notice_counts_for_the_lines_that_it_names)
+{
+	struct rlimit none = {.rlim_cur = RLIM_INFINITY, .rlim_max = RLIM_INFINITY};
+	struct logrecord r = {.mark = LOGRECORD_MARK, .app = "web", .lost = 40};
+
+	settings.lost = 2;
+	start_writer(0);
+	ck_assert_int_eq(fd_write_all(feed, (const char *)&r, sizeof(r)), 0);
+	settle();
+	ck_assert_int_eq(prlimit(writer, RLIMIT_FSIZE, &none, NULL), 0);
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_ptr_nonnull(strstr(read_file(log_path), " 42 lines lost: File too large\n"));
+}
+END_TEST
+
 START_TEST(lines_for_a_deleted_directory_are_counted_as_lost)
 {
 	ck_assert_int_eq(mkdir(in_dir("log"), 0755), 0);
@@ -812,7 +845,7 @@ START_TEST(dash_copies_to_standard_output)
 		if (dup2(ends[0], 0) < 0 || dup2(out, 1) < 0)
 			_exit(98);
 		fd_close(&ends[1]);
-		_exit(logwriter_main("-", 0, &rotation));
+		_exit(logwriter_main(&(struct logwriter_settings){.path = "-"}));
 	}
 	fd_close(&ends[0]);
 	feed = ends[1];
@@ -954,6 +987,8 @@ main(void)
 	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, rotation_continues_while_a_link_leads_nowhere);
 	tcase_add_test(t, lines_for_a_deleted_directory_are_counted_as_lost);
+	tcase_add_test(t, fallback_takes_over_from_a_deleted_directory);
+	tcase_add_test(t, lost_notice_counts_for_the_lines_that_it_names);
 	tcase_add_test(t, dash_copies_to_standard_output);
 	tcase_add_test(t, records_get_their_form);
 	tcase_add_test(t, path_that_cannot_be_opened_ends_the_start);

@@ -6,12 +6,14 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/util/clock.h"
@@ -19,6 +21,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/respawn.h"
 #include "lib/log/log.h"
+#include "lib/log/logrecord.h"
 #include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/log/rotation.h"
@@ -41,6 +44,8 @@ struct logproc {
 	struct sink *sink; /* NULL after logproc_close() */
 	struct sink_set *set;
 	pid_t pid; /* 0: not running */
+	bool is_being_replaced; /* that writer's input has ended, and the next one waits for it */
+	struct sink_loss untold; /* as that writer has last reported */
 	int input; /* the next writer will read here; -1 if there is no such pipe */
 	int status_fd; /* reports why the exec failed */
 	struct respawn respawn;
@@ -55,16 +60,7 @@ struct logproc {
 };
 
 static void on_timer(uv_timer_t *timer);
-
-const char *
-logproc_name(const struct logproc *p)
-{
-	if (p->sink->path)
-		return p->sink->path;
-	if (p->sink->service)
-		return logservice_to_string(p->sink->service);
-	return p->sink->standard == 1 ? "standard output" : "standard error";
-}
+static void read_reports(struct logproc *p);
 
 static int
 open_pipe(int ret[2], struct err *e)
@@ -91,6 +87,27 @@ hold_lines(struct logproc *p)
 	return true;
 }
 
+/* Makes the sink responsible for the writer's loss. */
+static void
+pass_on_loss(struct logproc *p)
+{
+	struct sink_loss *untold = &p->sink->untold;
+
+	read_reports(p);
+	if (p->untold.lines > 0)
+		*untold = (struct sink_loss){untold->lines + p->untold.lines, p->untold.error};
+	p->untold.lines = 0;
+}
+
+static void
+forget_writer(struct logproc *p)
+{
+	pass_on_loss(p);
+	fd_close(&p->status_fd);
+	p->pid = 0;
+	p->is_being_replaced = false;
+}
+
 /* Called when p's process has ended: logs the reason and schedules the next start. */
 static void
 on_exit_of_writer(void *arg, pid_t pid, int wait_status)
@@ -98,11 +115,16 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	struct logproc *p = arg;
 	struct spawn_failure failure = {0};
 	bool failed = spawn_read_status(p->status_fd, &failure) < 0;
+	bool was_replaced = p->is_being_replaced;
 	uint64_t pause_ms;
 
 	(void)pid;
-	fd_close(&p->status_fd);
-	p->pid = 0;
+	forget_writer(p);
+	if (was_replaced) {
+		if (p->input >= 0 || !sink_is_over(p->sink))
+			on_timer(&p->timer);
+		return;
+	}
 	sink_forget_logged(p->sink);
 	/* A writer that exits by itself cannot open its file. Workers must not wait until someone fixes that. */
 	if (!WIFSIGNALED(wait_status) || p->sink->refs == 0 || !hold_lines(p))
@@ -112,23 +134,24 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	pause_ms = respawn_delay_ms(&p->respawn, clock_now_us(), !WIFSIGNALED(wait_status));
 	if (failed)
 		log_warn("log_writer_exit", NULL, "log writer for %s could not %s: %s",
-		    logproc_name(p), spawn_stage_to_string(failure.stage), strerror(failure.error));
+		    sink_name(p->sink), spawn_stage_to_string(failure.stage), strerror(failure.error));
 	else
 		log_warn("log_writer_exit", NULL,
-		    "log writer for %s exited (%s %d); restarting in %u s", logproc_name(p),
+		    "log writer for %s exited (%s %d); restarting in %u s", sink_name(p->sink),
 		    WIFSIGNALED(wait_status) ? "signal" : "exit",
 		    WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status),
 		    (unsigned)(pause_ms / 1000));
 	(void)uv_timer_start(&p->timer, on_timer, pause_ms, 0);
 }
 
-/* Handles a line of logfeed_report_loss() or logfeed_complain(). */
+/* Handles a line of logfeed_report_loss(), logfeed_report_untold() or logfeed_complain(). */
 static bool
 on_writer_line(void *arg, enum frame_kind kind, const char *data, size_t len)
 {
 	struct logproc *p = arg;
 	struct sink_set *set = p->set;
 	char line[COMPLAINT_MAX];
+	uint64_t untold;
 	unsigned lines;
 	int error, pid;
 
@@ -138,31 +161,50 @@ on_writer_line(void *arg, enum frame_kind kind, const char *data, size_t len)
 		p->sink->error = error;
 		set->had_error = true;
 		set->on_lost(set->arg, pid, lines);
+	} else if (sscanf(line, LOGFEED_UNTOLD "%d %" SCNu64, &error, &untold) == 2) {
+		p->untold = (struct sink_loss){untold, error};
 	} else if (len > 0) {
 		set->host->complain(set->host->arg, line);
 	}
 	return p->sink != NULL;
 }
 
+/* Returns false if there was nothing to read. */
+static bool
+read_some_reports(struct logproc *p)
+{
+	char text[4096];
+	ssize_t got = read(p->complaints[0], text, sizeof(text));
+
+	if (got > 0)
+		(void)frame_reader_feed(&p->reader, text, (size_t)got, on_writer_line, p);
+	return got > 0;
+}
+
+/* The writer must be idle or dead, or this might not end. */
+static void
+read_reports(struct logproc *p)
+{
+	while (read_some_reports(p))
+		;
+}
+
 static void
 on_complaint(uv_poll_t *poll, int status, int events)
 {
-	struct logproc *p = poll->data;
-	char text[4096];
-	ssize_t got = status < 0 ? 0 : read(p->complaints[0], text, sizeof(text));
-
 	(void)events;
-	if (got > 0)
-		(void)frame_reader_feed(&p->reader, text, (size_t)got, on_writer_line, p);
+	if (status == 0)
+		(void)read_some_reports(poll->data);
 }
 
 /* Starts the writer, which will read from input. Returns 0, or a negative errno with e. */
 static int
 logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, struct err *e)
 {
-	char rotation[ROTATION_ARGUMENT_MAX], user[16];
+	char rotation[ROTATION_ARGUMENT_MAX], user[16], lost[40];
 	char *to_file[] = {"broodd", "--log-writer", p->sink->path ? p->sink->path : "-",
-	    "--log-rotation", rotation, "--log-user", user, NULL};
+	    "--log-rotation", rotation, "--log-user", user, "--log-lost", lost,
+	    p->sink->linked_path ? "--log-fallback" : NULL, p->sink->linked_path, NULL};
 	char *to_service[] = {"broodd", "--log-service",
 	    (char *)(uintptr_t)logservice_to_string(p->sink->service), NULL};
 	int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -172,12 +214,24 @@ logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, stru
 	int err = null_fd < 0 ? -errno : 0;
 
 	(void)snprintf(user, sizeof(user), "%u", (unsigned)p->sink->user);
+	(void)snprintf(lost, sizeof(lost), "%" PRIu64 ":%d", p->sink->untold.lines, -p->sink->untold.error);
 	rotation_to_argument(follows_module ? &p->set->module : &p->sink->rotation, rotation);
 	if (err == 0)
 		err = spawn_helper(
 		    p->sink->service ? to_service : to_file, p->set->host->environ, fds, ret);
 	fd_close(&null_fd);
 	return err < 0 ? err_set(e, err, "log writer: %s", strerror(-err)) : 0;
+}
+
+static void
+adopt_writer(struct logproc *p, const struct spawn_result *result)
+{
+	p->pid = result->pid;
+	p->status_fd = result->status_fd;
+	p->started_us = clock_now_us();
+	p->sink->error = 0; /* the new writer reports its own */
+	p->untold = p->sink->untold;
+	p->sink->untold.lines = 0;
 }
 
 static int
@@ -195,10 +249,7 @@ logproc_fork(struct logproc *p, int input, struct err *e)
 		fd_close(&result.status_fd);
 		return err_set(e, err, "log writer: %s", strerror(-err));
 	}
-	p->pid = result.pid;
-	p->status_fd = result.status_fd;
-	p->started_us = clock_now_us();
-	p->sink->error = 0; /* the new writer reports its own */
+	adopt_writer(p, &result);
 	return 0;
 }
 
@@ -222,26 +273,59 @@ logproc_launch(struct logproc *p, struct err *e)
 static void
 try_later(struct logproc *p, const struct err *e)
 {
-	log_warn("log_writer_exit", NULL, "%s: %s", logproc_name(p), e->text);
+	log_warn("log_writer_exit", NULL, "%s: %s", sink_name(p->sink), e->text);
 	(void)uv_timer_start(&p->timer, on_timer, RESPAWN_RETRY_MS, 0);
 }
 
-/* The writer before ends with its input, after its last lines; nobody needs to hear of it. */
 void
 logproc_replace(struct logproc *p)
 {
-	struct err e;
-
-	if (p->pid == 0)
+	if (p->pid == 0 || p->is_being_replaced)
 		return; /* the next start has the new settings */
-	p->set->host->forget_child(p->set->host->arg, p->pid);
-	fd_close(&p->status_fd);
-	p->pid = 0;
+	p->is_being_replaced = true;
 	sink_forget_sent(p->sink);
-	if (logproc_launch(p, &e) == 0)
+	if (!hold_lines(p))
+		sink_detach(p->sink);
+}
+
+bool
+logproc_is_being_replaced(const struct logproc *p)
+{
+	return p->is_being_replaced;
+}
+
+struct sink_loss
+logproc_get_loss(struct logproc *p)
+{
+	if (!sink_is_behind(p->sink))
+		read_reports(p);
+	return p->untold;
+}
+
+void
+logproc_take_loss(struct logproc *p)
+{
+	struct logrecord record;
+
+	if (logproc_get_loss(p).lines == 0)
 		return;
-	sink_detach(p->sink);
-	try_later(p, &e);
+	memset(&record, 0, sizeof(record)); /* with the gaps, since all bytes are sent */
+	record.mark = LOGRECORD_MARK;
+	record.takes_loss = true;
+	if (sink_put_record(p->sink, SINK_GIVER_MASTER, &record, ""))
+		pass_on_loss(p);
+	sink_flush(p->sink);
+}
+
+uint64_t
+logproc_get_cpu_ns(const struct logproc *p)
+{
+	struct timespec used;
+	clockid_t clock;
+
+	if (p->pid == 0 || clock_getcpuclockid(p->pid, &clock) != 0 || clock_gettime(clock, &used) < 0)
+		return 0;
+	return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
 }
 
 /* Starts a writer on p->input. That pipe may have lines in it, and keeps them for the next try. */
@@ -262,6 +346,7 @@ on_timer(uv_timer_t *timer)
 	struct logproc *p = timer->data;
 	struct err e;
 
+	(void)uv_timer_stop(timer);
 	if (p->pid > 0)
 		logproc_reopen(p); /* this writer may be younger than the one that was to reopen */
 	else if (p->input >= 0)
@@ -346,7 +431,7 @@ logproc_start_now(struct logproc *p)
 {
 	struct err e;
 
-	if (p->input < 0 || logproc_fork(p, p->input, &e) < 0)
+	if (p->input < 0 || p->pid > 0 || logproc_fork(p, p->input, &e) < 0)
 		return; /* the timer tries again, and reports a failure */
 	fd_close(&p->input);
 	(void)uv_timer_stop(&p->timer);
@@ -400,12 +485,14 @@ logproc_start_last(struct logproc *p)
 	struct spawn_result result;
 	struct err e;
 
-	if (p->input < 0)
-		return;
-	if (logproc_spawn(p, p->input, &result, &e) == 0) {
-		p->pid = result.pid;
-		p->status_fd = result.status_fd;
+	if (p->is_being_replaced && waitpid(p->pid, NULL, WNOHANG) != 0) {
+		p->set->host->forget_child(p->set->host->arg, p->pid);
+		forget_writer(p);
 	}
+	if (p->input < 0 || p->pid > 0)
+		return;
+	if (logproc_spawn(p, p->input, &result, &e) == 0)
+		adopt_writer(p, &result);
 	fd_close(&p->input);
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -22,14 +23,34 @@
 #include "broodd/output/logproc.h"
 #include "broodd/output/output.h"
 #include "broodd/output/sink.h"
+#include "helpers/logwriter/logwriter.h"
 
 #define QUEUE_KEEP_BYTES 16384 /* a nearly empty queue shrinks if it is larger than this */
 #define DRAIN_LOOK_MS    1 /* polling interval: no event reports that a pipe has been emptied */
+#define DRAIN_SLOW_MS    20 /* the same, once the drain has lasted that long */
+#define DRAIN_POLLED     64
 
 static size_t
 sink_queued(const struct sink *s)
 {
 	return s->queue.len - s->head;
+}
+
+/* Returns the offset in the queue of the first byte that may not have reached the destination. */
+static size_t
+sink_done(const struct sink *s)
+{
+	return s->proc ? s->begin : s->head;
+}
+
+const char *
+sink_name(const struct sink *s)
+{
+	if (s->path)
+		return s->path;
+	if (s->service)
+		return logservice_to_string(s->service);
+	return s->standard == 1 ? "standard output" : "standard error";
 }
 
 void
@@ -71,6 +92,7 @@ sink_free(struct sink *s)
 		logproc_close(s->proc);
 	str_free(&s->queue);
 	mem_free(s->path);
+	mem_free(s->linked_path);
 	mem_free(s);
 }
 
@@ -119,7 +141,7 @@ sink_break(struct sink *s)
 	if (s->proc)
 		return;
 	str_free(&s->queue);
-	s->head = 0;
+	s->head = s->owed_end = 0;
 	sink_detach(s);
 }
 
@@ -227,11 +249,12 @@ sink_compact(struct sink *s)
 
 	if (s->proc)
 		sink_forget_logged(s);
-	done = s->proc ? s->begin : s->head;
+	done = sink_done(s);
 	if (done <= s->queue.len / 2)
 		return;
 	str_consume(&s->queue, done);
 	s->head -= done;
+	s->owed_end = s->owed_end > done ? s->owed_end - done : 0;
 	s->begin = 0;
 	if (s->queue.cap <= QUEUE_KEEP_BYTES || s->queue.len > QUEUE_KEEP_BYTES / 4)
 		return;
@@ -287,36 +310,57 @@ sink_flush(struct sink *s)
 	}
 }
 
-/* Returns true if the queue may grow by len bytes. */
 static bool
-sink_has_room(struct sink *s, enum sink_giver giver, size_t len)
+sink_has_room(const struct sink *s, enum sink_giver giver)
 {
-	static const size_t limits[] = {
-	    [SINK_GIVER_DROP] = SINK_QUEUE_BYTES,
-	    [SINK_GIVER_BLOCK] = SINK_HARD_BYTES,
-	    [SINK_GIVER_MASTER] = SINK_MASTER_BYTES,
-	};
-
-	if (s->fd < 0 || (s->full && giver == SINK_GIVER_DROP))
+	if (s->fd < 0)
 		return false;
-	if (sink_queued(s) + len > limits[giver])
+	switch (giver) {
+	case SINK_GIVER_DROP:
+		return !s->full && !s->is_held;
+	case SINK_GIVER_ECHO:
+		return sink_queued(s) < SINK_ECHO_BYTES && !s->is_held;
+	case SINK_GIVER_BLOCK:
+		return sink_queued(s) <
+		       SINK_HARD_BYTES + (uint64_t)s->set->most_wide_pipes * SINK_PIPE_BYTES;
+	case SINK_GIVER_MASTER:
+		return !s->full || s->master_bytes < SINK_MASTER_BYTES;
+	}
+	return false;
+}
+
+/* Appends the bytes, after head if that is not NULL. */
+static bool
+sink_append(struct sink *s, enum sink_giver giver, const struct logrecord *head, const char *bytes,
+    size_t len)
+{
+	size_t before = s->queue.len;
+
+	if (!sink_has_room(s, giver))
+		return false;
+	if (head)
+		str_add_n(&s->queue, (const char *)head, sizeof(*head));
+	str_add_n(&s->queue, bytes, len);
+	if (str_failed(&s->queue)) {
+		s->queue.len = before;
+		s->queue.failed = false;
+		return false;
+	}
+	if (giver == SINK_GIVER_BLOCK)
+		s->owed_end = s->queue.len;
+	if (!s->full)
+		s->master_bytes = 0;
+	else if (giver == SINK_GIVER_MASTER)
+		s->master_bytes += s->queue.len - before;
+	if (sink_queued(s) >= SINK_QUEUE_BYTES)
 		s->full = true;
-	return sink_queued(s) + len <= limits[giver];
+	return true;
 }
 
 bool
 sink_put(struct sink *s, enum sink_giver giver, const char *line, size_t len)
 {
-	if (!sink_has_room(s, giver, len))
-		return false;
-	str_add_n(&s->queue, line, len);
-	if (str_failed(&s->queue)) {
-		s->queue.failed = false;
-		return false;
-	}
-	if (sink_queued(s) >= SINK_QUEUE_BYTES)
-		s->full = true;
-	return true;
+	return sink_append(s, giver, NULL, line, len);
 }
 
 /* The descriptor is a pipe to a log writer, since nobody else takes records. */
@@ -324,20 +368,62 @@ bool
 sink_put_record(
     struct sink *s, enum sink_giver giver, const struct logrecord *head, const char *bytes)
 {
-	size_t before = s->queue.len;
-
-	if (!sink_has_room(s, giver, sizeof(*head) + head->len))
-		return false;
-	if (!s->is_wide) {
+	if (!s->is_wide && s->fd >= 0) {
 		s->is_wide = true;
 		(void)fcntl(s->fd, F_SETPIPE_SZ, SINK_PIPE_BYTES);
 	}
-	str_add_n(&s->queue, (const char *)head, sizeof(*head));
-	if (!str_failed(&s->queue) && sink_put(s, giver, bytes, head->len))
+	return sink_append(s, giver, head, bytes, head->len);
+}
+
+/* Returns 0 if fd is not a pipe. */
+static size_t
+bytes_in_pipe(int fd)
+{
+	int n;
+
+	return ioctl(fd, FIONREAD, &n) == 0 && n > 0 ? (size_t)n : 0;
+}
+
+/* A log writer takes lines out of its pipe only after it has written them. */
+bool
+sink_is_behind(const struct sink *s)
+{
+	if (s->fd < 0)
+		return false;
+	if (sink_queued(s) > 0)
 		return true;
-	s->queue.len = before;
-	s->queue.failed = false;
-	return false;
+	return s->proc && (bytes_in_pipe(s->fd) > 0 || logproc_is_being_replaced(s->proc));
+}
+
+uint64_t
+sink_count_unwritten(struct sink *s)
+{
+	uint64_t lines = 0;
+
+	if (s->proc)
+		sink_forget_logged(s);
+	for (size_t at = sink_done(s), len; at < s->queue.len; at += len) {
+		const char *item = s->queue.data + at, *line;
+		size_t left, line_len;
+
+		len = logrecord_item_length(item, s->queue.len - at);
+		left = len;
+		if (*item == LOGRECORD_MARK) {
+			item += sizeof(struct logrecord);
+			left -= sizeof(struct logrecord);
+		}
+		while (logrecord_take_line(&item, &left, &line, &line_len))
+			lines++;
+	}
+	return lines;
+}
+
+bool
+sink_owes_lines(struct sink *s)
+{
+	if (s->proc)
+		sink_forget_logged(s);
+	return sink_done(s) < s->owed_end;
 }
 
 static struct sink *
@@ -379,6 +465,19 @@ find_standard(const struct sink_set *set, const struct stat *st, bool takes_reco
 		    s->ino == st->st_ino && s->takes_records == takes_records)
 			return s;
 	return NULL;
+}
+
+struct sink *
+sink_choose_writer(struct sink *s)
+{
+	const struct stat file = {.st_dev = s->dev, .st_ino = s->ino};
+	struct sink *other;
+
+	/* The kernel keeps each write to a file or a terminal whole. */
+	if (s->proc || s->is_terminal)
+		return s;
+	other = find_standard(s->set, &file, true);
+	return other && other->fd >= 0 ? other : s;
 }
 
 /* Starts the log writer of a new sink, which is freed if that fails. */
@@ -430,14 +529,50 @@ sink_open_standard(
 	return 0;
 }
 
-int
-sink_open_file(struct sink_set *set, const char *path, uid_t user, const struct rotation *rotation,
-    struct sink **ret, struct err *e)
+/* Returns false without memory, and then changes nothing. */
+static bool
+sink_set_paths(struct sink *s, const char *path, const char *linked_path)
 {
+	char *own = mem_strdup(path), *own_linked = linked_path ? mem_strdup(linked_path) : NULL;
+	bool has_copies = own && (own_linked || !linked_path);
+
+	mem_free(has_copies ? s->path : own);
+	mem_free(has_copies ? s->linked_path : own_linked);
+	if (has_copies) {
+		s->path = own;
+		s->linked_path = own_linked;
+	}
+	return has_copies;
+}
+
+const char *
+sink_key(const struct sink *s)
+{
+	return s->linked_path ? s->linked_path : sink_name(s);
+}
+
+void
+sink_move(struct sink *s, const char *path, bool is_linked)
+{
+	if (!s || !s->path || !path || strcmp(s->path, path) == 0)
+		return;
+	if (is_linked && strcmp(path, sink_key(s)) == 0)
+		return;
+	if (!s->set->host->takes_over && logwriter_check(path, s->user, NULL) < 0)
+		return;
+	if (sink_set_paths(s, path, is_linked ? sink_key(s) : NULL))
+		logproc_replace(s->proc);
+}
+
+int
+sink_open_file(struct sink_set *set, const char *path, const char *linked_path, uid_t user,
+    const struct rotation *rotation, struct sink **ret, struct err *e)
+{
+	const char *key = linked_path ? linked_path : path;
 	struct sink *s;
 
 	for (s = set->sinks; s; s = s->next) {
-		if (s->path && s->refs > 0 && strcmp(s->path, path) == 0) {
+		if (s->path && s->refs > 0 && strcmp(sink_key(s), key) == 0) {
 			s->refs++;
 			*ret = s;
 			return 0;
@@ -449,8 +584,7 @@ sink_open_file(struct sink_set *set, const char *path, uid_t user, const struct 
 	s->rotation = *rotation;
 	s->takes_records = true;
 	s->user = user;
-	s->path = mem_strdup(path);
-	if (s->path)
+	if (sink_set_paths(s, path, linked_path))
 		return start_writer(s, ret, e);
 	sink_unlink(s);
 	sink_free(s);
@@ -518,27 +652,6 @@ sink_set_reopen(struct sink_set *set)
 			logproc_reopen(s->proc);
 }
 
-/* Returns how many bytes the sinks still have to pass on, including those in the pipes of log writers. waiting gets
- * up to room descriptors of sinks that have some. */
-static size_t
-sinks_unwritten(const struct sink_set *set, struct pollfd *waiting, nfds_t room, nfds_t *ret_len)
-{
-	size_t all = 0;
-	int in_pipe;
-
-	*ret_len = 0;
-	for (const struct sink *s = set->sinks; s; s = s->next) {
-		if (s->fd < 0)
-			continue;
-		if (sink_queued(s) > 0 && *ret_len < room)
-			waiting[(*ret_len)++] = (struct pollfd){.fd = s->fd, .events = POLLOUT};
-		all += sink_queued(s);
-		if (s->proc && ioctl(s->fd, FIONREAD, &in_pipe) == 0)
-			all += (size_t)in_pipe;
-	}
-	return all;
-}
-
 void
 sink_set_flush(struct sink_set *set)
 {
@@ -550,31 +663,79 @@ sink_set_flush(struct sink_set *set)
 	}
 }
 
-bool
-sink_set_drain(struct sink_set *set, unsigned idle_ms, unsigned most_ms)
-{
-	uint64_t now_us = clock_now_us(), end_us = now_us + most_ms * UINT64_C(1000),
-	         idle_end_us = 0;
-	size_t before = SIZE_MAX, left;
-	struct pollfd waiting[64];
-	nfds_t n;
+/* What the sinks that are behind look like at one moment of a drain. */
+struct backlog {
+	bool exists, is_owed;
+	uint64_t state; /* changes whenever a reader takes a byte */
+	struct pollfd waiting[DRAIN_POLLED];
+	nfds_t waiting_len;
+};
 
+static bool
+has_lost_reader(const struct sink *s)
+{
+	struct pollfd p = {.fd = s->fd};
+
+	return poll(&p, 1, 0) == 1 && (p.revents & POLLERR);
+}
+
+/* A slow reader may need minutes to free one page of its pipe, or to take one batch of a log writer. So this also
+ * looks into that pipe, and at whether the writer has run. */
+static void
+measure_backlog(struct sink_set *set, struct backlog *ret)
+{
+	*ret = (struct backlog){0};
 	for (struct sink *s = set->sinks; s; s = s->next) {
-		s->refs++; /* keeps the sink in the list; sink_set_done() frees all */
+		if (!sink_is_behind(s) || has_lost_reader(s))
+			continue;
+		ret->exists = true;
+		ret->is_owed |= sink_owes_lines(s);
+		ret->state += sink_queued(s) + (s->standard > 0 ? bytes_in_pipe(s->standard) : 0);
 		if (s->proc)
-			logproc_start_last(s->proc);
+			ret->state += logproc_get_cpu_ns(s->proc);
+		if (sink_queued(s) > 0 && ret->waiting_len < DRAIN_POLLED)
+			ret->waiting[ret->waiting_len++] =
+			    (struct pollfd){.fd = s->fd, .events = POLLOUT};
 	}
-	while ((left = sinks_unwritten(set, waiting, 64, &n)) > 0) {
-		if (left < before)
-			idle_end_us = now_us + idle_ms * UINT64_C(1000);
-		if (now_us >= end_us || now_us >= idle_end_us)
-			return false;
-		before = left;
-		(void)poll(waiting, n, DRAIN_LOOK_MS);
+}
+
+/* The master ignores the stop signals by now. Linux keeps even an ignored signal pending while it is blocked. */
+bool
+sink_set_drain(struct sink_set *set, unsigned idle_ms, unsigned patience_ms)
+{
+	uint64_t began_ms = clock_now_us() / 1000, moved_ms = began_ms, end_ms = UINT64_MAX;
+	uint64_t state = 0;
+	struct backlog backlog;
+	sigset_t stops, before;
+
+	(void)sigemptyset(&stops);
+	(void)sigaddset(&stops, SIGINT);
+	(void)sigaddset(&stops, SIGTERM);
+	(void)sigaddset(&stops, SIGQUIT);
+	(void)sigprocmask(SIG_BLOCK, &stops, &before);
+	for (struct sink *s = set->sinks; s; s = s->next)
+		s->refs++; /* keeps the sink in the list; sink_set_done() frees all */
+	for (;;) {
+		uint64_t now_ms = clock_now_us() / 1000;
+
+		for (struct sink *s = set->sinks; s; s = s->next)
+			if (s->proc)
+				logproc_start_last(s->proc);
 		sink_set_flush(set);
-		now_us = clock_now_us();
+		measure_backlog(set, &backlog);
+		if (backlog.state != state)
+			moved_ms = now_ms;
+		state = backlog.state;
+		if (sigtimedwait(&stops, NULL, &(struct timespec){0}) > 0 && end_ms == UINT64_MAX)
+			end_ms = now_ms + idle_ms;
+		if (!backlog.exists || now_ms >= end_ms ||
+		    now_ms - moved_ms >= (backlog.is_owed ? patience_ms : idle_ms))
+			break;
+		(void)poll(backlog.waiting, backlog.waiting_len,
+		    now_ms - began_ms < DRAIN_SLOW_MS ? DRAIN_LOOK_MS : DRAIN_SLOW_MS);
 	}
-	return true;
+	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+	return !backlog.exists;
 }
 
 void

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -165,6 +166,15 @@ logfeed_report_loss(int error, int32_t pid, unsigned lines)
 {
 	char line[64];
 	int len = snprintf(line, sizeof(line), LOGFEED_LOSS "%d %d %u\n", error, (int)pid, lines);
+
+	(void)fd_write_all(STDERR_FILENO, line, (size_t)len);
+}
+
+void
+logfeed_report_untold(int error, uint64_t lines)
+{
+	char line[64];
+	int len = snprintf(line, sizeof(line), LOGFEED_UNTOLD "%d %" PRIu64 "\n", error, lines);
 
 	(void)fd_write_all(STDERR_FILENO, line, (size_t)len);
 }

@@ -53,5 +53,9 @@ void logfeed_complain(const struct err *e);
  * LOGFEED_LOSS, followed by the three numbers. */
 #define LOGFEED_LOSS "loss "
 void logfeed_report_loss(int error, int32_t pid, unsigned lines);
+/* Tells the master how many lost lines the log does not mention yet, so that the next writer can record them. The
+ * line is LOGFEED_UNTOLD, followed by the two numbers. */
+#define LOGFEED_UNTOLD "untold "
+void logfeed_report_untold(int error, uint64_t lines);
 
 #endif

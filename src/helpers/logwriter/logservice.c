@@ -23,12 +23,14 @@
 #include "lib/util/fd.h"
 #include "lib/log/linelevel.h"
 #include "lib/log/log.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 #include "helpers/logwriter/logfeed.h"
 
 #define SEND_BUFFER \
 	(8 * 1024 * 1024) /* a datagram may be as long as this, if the system allows it */
 #define MESSAGE_MIN   1024 /* a message is not cut below this length */
+#define SYSLOG_MAX    16384 /* daemons cut longer messages, or drop them */
 #define PATIENCE_MS   1000
 #define RETRY_US      UINT64_C(1000000)
 #define COMPLAINT_US  (60 * UINT64_C(1000000))
@@ -166,22 +168,31 @@ make_journal(
 	str_add_char(&s->datagram, '\n');
 }
 
-/* Sends one message, cut if the socket takes none so long. */
+/* Sends one message, or several if the daemon or its socket takes none so long. */
 static int
 send_message(
     struct service *s, const struct logrecord *r, int priority, const char *text, size_t len)
 {
-	int error;
+	size_t most = s->kind == LOGSERVICE_SYSLOG ? SYSLOG_MAX : len;
 
-	do {
+	for (;;) {
+		size_t n = len > most ? line_whole_characters(text, most) : len;
+		int error;
+
 		if (s->kind == LOGSERVICE_JOURNAL)
-			make_journal(s, r, priority, text, len);
+			make_journal(s, r, priority, text, n);
 		else
-			make_syslog(s, r, priority, text, len);
+			make_syslog(s, r, priority, text, n);
 		error = str_failed(&s->datagram) ? -ENOMEM : service_send(s);
-		len /= 2;
-	} while (error == -EMSGSIZE && len >= MESSAGE_MIN);
-	return error;
+		if (error == -EMSGSIZE && n / 2 >= MESSAGE_MIN) {
+			most = n / 2;
+			continue;
+		}
+		if (error < 0 || n == len)
+			return error;
+		text += n;
+		len -= n;
+	}
 }
 
 /* ---- lines */

@@ -6,10 +6,21 @@
 #ifndef BROOD_SYS_LOGWRITER_H
 #define BROOD_SYS_LOGWRITER_H
 
+#include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/log/rotation.h"
+
 struct err;
-struct rotation;
+
+struct logwriter_settings {
+	const char *path;
+	const char *fallback; /* takes the place of path once that has no directory; or NULL */
+	uid_t user;
+	struct rotation rotation;
+	uint64_t lost; /* lines that earlier writers have lost, and could not record */
+	int lost_error; /* the errno that caused this */
+};
 
 /* Opens path for appending as the writer will (O_APPEND|O_CREAT|O_NOFOLLOW, 0640), so that a wrong path is an
  * error at the start. It must be a regular file. Root also refuses a world-writable directory, and follows links
@@ -19,6 +30,8 @@ int logwriter_check(const char *path, uid_t user, struct err *e);
 int logwriter_test(const char *path, uid_t user, struct err *e);
 /* Creates the missing directories above path, where the same rules allow a file. 0 or negative errno. */
 int logwriter_make_directory(const char *path, uid_t user, struct err *e);
+/* Reads "LINES:ERRNO" into the members lost and lost_error. Returns 0 or -EINVAL. */
+int logwriter_parse_lost(const char *text, struct logwriter_settings *settings);
 /* Body of the process: reads descriptor 0 until EOF, appends whole lines to path; SIGUSR1
  * reopens (the old file is kept when that fails, L4, S7); TERM and INT are ignored so that last
  * words get out; ends at EOF. Returns the exit code. path "-": copies to descriptor 1 as it is
@@ -30,10 +43,10 @@ int logwriter_make_directory(const char *path, uid_t user, struct err *e);
  * rotated file. A file that was moved or deleted is created again. If a file ends in the middle of a line,
  * that line is ended first.
  *
- * While path cannot be opened, the writer continues in the directory of its open file. If that directory
- * has been deleted too, the lines are counted as lost.
+ * While path cannot be opened, the writer continues in the fallback, or else in the directory of
+ * its open file. If that directory has been deleted too, the lines are counted as lost.
  *
  * Under pm2-logrotate, rotated files are called PATH.brood.N, so that those of logrotate are left alone. */
-int logwriter_main(const char *path, uid_t user, const struct rotation *rotation);
+int logwriter_main(const struct logwriter_settings *settings);
 
 #endif

@@ -29,6 +29,18 @@ try_parent(struct safepath rule, const char *path)
 	return r;
 }
 
+/* Returns true if the project's links still lead to the release, and the log is refused behind them. */
+static bool
+is_refused_behind_links(const struct log_origin *origin, const char *path)
+{
+	char full[LOGPATH_MAX], real[PATH_MAX];
+
+	if (!realpath(origin->project, real) || strcmp(real, origin->release) != 0)
+		return false;
+	return try_parent((struct safepath){.user = origin->rule.user},
+	           join_path(origin->project, path, full)) == -EPERM;
+}
+
 static bool
 starts_at_release(const struct log_origin *origin, const char *path)
 {
@@ -37,9 +49,13 @@ starts_at_release(const struct log_origin *origin, const char *path)
 
 	if (!*origin->release)
 		return false;
-	r = try_parent((struct safepath){0}, join_path(origin->project, path, full));
-	if (r != -ENOENT && r != -ENOTDIR)
+	if (origin->is_pinned && is_refused_behind_links(origin, path))
 		return false;
+	if (!origin->is_pinned) {
+		r = try_parent((struct safepath){0}, join_path(origin->project, path, full));
+		if (r != -ENOENT && r != -ENOTDIR)
+			return false;
+	}
 	/* The real path no longer shows the links, so this is the last chance to judge them. */
 	r = try_parent(origin->rule, join_path(origin->release, path, full));
 	return r == 0 || (r == -ENOENT && origin->makes_directory);
@@ -63,4 +79,12 @@ logpath_locate(const struct log_origin *origin, const char *path, char full[stat
 	    realpath(origin->project, real))
 		return join_path(real, path, full);
 	return full;
+}
+
+const char *
+logpath_linked(const struct log_origin *origin, const char *path, char full[static LOGPATH_MAX])
+{
+	if (!path || *path == '/' || !origin || !origin->is_pinned)
+		return NULL;
+	return join_path(origin->project, path, full);
 }

@@ -1,11 +1,12 @@
 /*
  * logpath: decides where a log with a relative path is.
  *
- * The path starts at the project's directory with its links, such as /srv/shop/current. The real directory would
- * not do: it is pruned after a few deploys, and it hides a user's link from lib/linux/safepath.h.
+ * If brood.conf is part of the release, the path starts at the release that serves. A link such as
+ * /srv/shop/current would not do: it moves before a deploy, and may lead to a release that is refused and deleted.
  *
- * That link may lead to a refused release, which lacks the log's directory. The path then starts at the release
- * that runs. If the project's directory itself is missing, the path starts at the master's working directory.
+ * Otherwise, or if that release lacks the log's directory, the path starts at the project's directory with its links.
+ * If the log's directory is missing there, the path starts at the release that runs. If the project's directory
+ * itself is missing, the path starts at the master's working directory.
  */
 #ifndef BROOD_LIB_CONF_LOGPATH_H
 #define BROOD_LIB_CONF_LOGPATH_H
@@ -19,7 +20,8 @@
 
 struct log_origin {
 	const char *project; /* absolute, as the user names it; NULL: the working directory */
-	char release[PATH_MAX]; /* where it used to lead, if that has changed; or "" */
+	char release[PATH_MAX]; /* where it led for the release that runs; or "" */
+	bool is_pinned; /* logs belong in `release`, which is otherwise only the second choice */
 	struct safepath rule; /* the log's user, and the links that led to `release` */
 	bool makes_directory; /* log_mkdir */
 };
@@ -27,6 +29,10 @@ struct log_origin {
 /* Returns the path by which to open the log, which is either `full` or path itself. path may be NULL, and so may
  * origin. Changes no file, and refuses nothing: that is left to whoever opens the result. */
 const char *logpath_locate(
+    const struct log_origin *origin, const char *path, char full[static LOGPATH_MAX]);
+/* If origin pins a relative path to a release, returns `full` with the path through the project's links. That one is
+ * the same for every release, and outlives them. Otherwise returns NULL. */
+const char *logpath_linked(
     const struct log_origin *origin, const char *path, char full[static LOGPATH_MAX]);
 
 #endif

@@ -34,26 +34,11 @@ line_splitter_done(struct line_splitter *s)
 	s->cap = 0;
 }
 
-/* Returns how many of the len bytes to take, so that no UTF-8 character is split. */
-static size_t
-whole_characters(const char *bytes, size_t len)
-{
-	for (size_t back = 1; back <= 3 && back < len; back++) {
-		unsigned char c = (unsigned char)bytes[len - back];
-
-		if (c < 0x80)
-			break;
-		if (c >= 0xC0)
-			return back < (c >= 0xF0 ? 4u : c >= 0xE0 ? 3u : 2u) ? len - back : len;
-	}
-	return len;
-}
-
 /* Gives out the first max bytes of a line that is longer; what is behind them stays. */
 static void
 splitter_cut(struct line_splitter *s, line_fn fn, void *arg)
 {
-	size_t n = whole_characters(s->buf, s->len < s->max ? s->len : s->max);
+	size_t n = line_whole_characters(s->buf, s->len < s->max ? s->len : s->max);
 
 	fn(arg, s->buf, n, true);
 	s->len -= n;

@@ -41,3 +41,17 @@ line_iter_next(struct line_iter *l)
 	l->rest_len -= l->len + l->has_newline;
 	return true;
 }
+
+size_t
+line_whole_characters(const char *bytes, size_t len)
+{
+	for (size_t back = 1; back <= 3 && back < len; back++) {
+		unsigned char c = (unsigned char)bytes[len - back];
+
+		if (c < 0x80)
+			break;
+		if (c >= 0xC0)
+			return back < (c >= 0xF0 ? 4u : c >= 0xE0 ? 3u : 2u) ? len - back : len;
+	}
+	return len;
+}

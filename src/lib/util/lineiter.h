@@ -29,4 +29,8 @@ struct line_iter line_iter_of_file(const char *text, size_t len);
 /* Advances to the next line. Returns false if there is none. */
 bool line_iter_next(struct line_iter *l);
 
+/* For a line that has to be cut after len bytes: returns how many of them to take, so that no UTF-8 character is
+ * split. That is 0 only if len is. */
+size_t line_whole_characters(const char *bytes, size_t len);
+
 #endif
