@@ -29,6 +29,7 @@ struct master {
 	struct filewatch *filewatches; /* filewatch.c: a list */
 	char *origin_file, *origin_directory; /* origin.c; NULL until the first move */
 	uint64_t release_changes; /* of the core, when the origin was last updated */
+	uint64_t log_places; /* origin.c: a hash of the releases that hold the relative logs */
 	struct ownconf *ownconf; /* ownconf.c; restore.c owns it */
 	struct saver *saver; /* saver.c */
 	struct upgrade *upgrade; /* upgrade.c: the one under way */

@@ -1,4 +1,4 @@
-# A relative log starts at the project's directory with its links, so it outlives the release in which it began.
+# A relative log belongs to the release that serves, and outlives the release in which it began.
 
 load ../lib/common
 load ../lib/state
@@ -161,12 +161,93 @@ kill_master() {
 	retry_until 20 test -s releases/1/log/master.log
 }
 
+# add_own_release NAME [COMMAND]: its logs are in a directory of its own.
+add_own_release() {
+	add_release "$@"
+	rm "releases/$1/log"
+	mkdir "releases/$1/log"
+}
+
+logs_to() {
+	local before
+
+	before=$(count_lines "$1")
+	retry_until 20 has_more_lines "$1" "$before"
+}
+
+count_lines() {
+	zcat -f "releases/$1"/log/web.log* 2> /dev/null | grep -ac 'line [0-9]' || true
+}
+
+has_more_lines() {
+	(($(count_lines "$1") > $2 + 8))
+}
+
+# Deploys a release that is refused from DIRECTORY, and deletes it.
+refused_release_takes_no_line() {
+	logs_to 1
+	run -1 deploy_from "$1"
+	logs_to 1
+	ctl upgrade
+	logs_to 1
+	ln -sfn releases/1 current
+	rm -r releases/2
+	ctl shutdown
+	grep -q 'has taken over' releases/1/log/master.log
+	cp releases/1/log/web.log* shared/log
+	has_every_line
+}
+
+@test "a refused release takes no line of the one that serves" {
+	add_own_release 1
+	deploy_from current
+	add_own_release 2 "sh -c 'sleep 0.05; false'"
+	refused_release_takes_no_line current
+}
+
+@test "a refused release takes no line if it is deployed from its real path" {
+	add_own_release 1
+	add_own_release 2 "sh -c 'sleep 0.05; false'"
+	deploy_from releases/1
+	refused_release_takes_no_line releases/2
+}
+
+@test "the logs follow a deploy, a rollback and a boot, but not the link" {
+	add_own_release 1
+	deploy_from current
+	add_own_release 2
+	logs_to 1
+	[ "$(count_lines 2)" = 0 ]
+	deploy_from current
+	logs_to 2
+	ctl upgrade
+	logs_to 2
+	retry_until 20 grep -q 'has taken over' releases/2/log/master.log
+	ctl rollback
+	logs_to 1
+	kill_master
+	logs_to 1
+	ctl shutdown
+	brood start shop
+	logs_to 1
+	[[ $(ctl describe web) == *"$T/releases/1/log/web.log"* ]]
+}
+
+@test "the logs follow the link once the release that serves is pruned" {
+	add_own_release 1
+	deploy_from current
+	add_own_release 2
+	retry_until 20 rm -rf releases/1
+	logs_to 2
+	[[ $(ctl describe web) == *"$T/current/log/web.log"* ]]
+}
+
 @test "status and why say so while the log's directory is gone" {
 	add_release 1
 	deploy_from current
 	retry_until 20 rm -rf shared/log
 	retry_until 20 status_mentions 'log lines are being lost'
-	[[ $(ctl why web) == *"log lines are being lost: $T/current/log/web.log"* ]]
+	[[ $(ctl why web) == *"log lines are being lost: $T/releases/1/log/web.log"* ]]
 	mkdir shared/log
 	retry_until 20 eval '! status_mentions "log lines are being lost"'
 	retry_until 20 eval 'zcat -f shared/log/web.log* | grep -q "lines* lost"'

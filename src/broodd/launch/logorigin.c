@@ -8,14 +8,36 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/pathscan.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "lib/util/mem.h"
+
+/* Returns true if brood.conf is part of the release. It may be a link to a file that all releases share. */
+static bool
+holds_config(const struct release *r)
+{
+	if (!r || !r->file)
+		return false;
+	return path_is_inside(r->file, r->base) || (r->config && release_contains(r, r->config));
+}
+
+static void
+pin_to_release(struct log_origin *origin, const struct release *r)
+{
+	origin->is_pinned = holds_config(r) && origin->project &&
+	                    release_resolve_links(r, origin->project, origin->release);
+	if (origin->is_pinned)
+		release_count_links(r, origin->release, &origin->rule);
+	else
+		origin->release[0] = '\0';
+}
 
 static void
 use_former_target(struct log_origin *origin, const struct release *running)
@@ -44,7 +66,8 @@ log_origin_init(
     struct log_origin *ret, const char *project, const struct release *running, uid_t user)
 {
 	*ret = (struct log_origin){.project = project, .rule.user = user};
-	if (running)
+	pin_to_release(ret, running);
+	if (running && !ret->is_pinned)
 		use_former_target(ret, running);
 	if (project && !*ret->release && access(project, F_OK) < 0)
 		use_working_directory(ret);
@@ -66,8 +89,8 @@ is_relative(struct conf_log log)
 	return log.kind == LOG_TO_FILE && *log.path != '/';
 }
 
-static bool
-has_relative_log(const struct conf_app *app)
+bool
+log_origin_matters(const struct conf_app *app)
 {
 	for (int i = 0; i < CONF_OUTPUTS; i++)
 		if (is_relative(conf_app_log(app, i)))
@@ -80,7 +103,7 @@ log_origin_of_app(struct log_origin *ret, const char *project, const struct rele
     const struct conf_app *app)
 {
 	/* Look nothing up for other apps, since any path might be on a mount that hangs. */
-	if (!has_relative_log(app)) {
+	if (!log_origin_matters(app)) {
 		*ret = (struct log_origin){0};
 		return;
 	}
@@ -89,12 +112,46 @@ log_origin_of_app(struct log_origin *ret, const char *project, const struct rele
 	ret->makes_directory = app->log_mkdir;
 }
 
+void
+log_origin_of_master(
+    struct log_origin *ret, const char *project, const struct release *served, uid_t user)
+{
+	log_origin_init(
+	    ret, holds_config(served) ? choose_project(project, served) : project, served, user);
+}
+
+const struct release *
+log_origin_choose(const struct app *a, const struct release *own, const struct generation *newest)
+{
+	const struct release *served = a && a->served ? launch_get_release(a->served->launch) : NULL;
+	const struct release *last = newest ? launch_get_release(newest->launch) : NULL;
+
+	if (!holds_config(own))
+		return own;
+	if (!holds_config(served))
+		served = own;
+	/* An app that later deploys left alone moves with the others. They may share a file, and its own release
+	 * is going to be pruned. */
+	return holds_config(last) && strcmp(last->base, served->base) == 0 ? last : served;
+}
+
+static void
+find_origin(const struct loop *l, const struct launch *la, struct log_origin *ret)
+{
+	const struct release *r = la->release;
+
+	if (log_origin_matters(la->app))
+		r = log_origin_choose(
+		    core_find_app(l->core, la->app->name), r, rollback_find_newest(l->core, false));
+	log_origin_of_app(ret, l->options.directory, r, la->app);
+}
+
 int
 launch_prepare_output(struct loop *l, const struct launch *la, struct err *e)
 {
 	struct log_origin origin;
 
-	log_origin_of_app(&origin, l->options.directory, la->release, la->app);
+	find_origin(l, la, &origin);
 	return output_app_prepare(l->output, la->app, &origin, e);
 }
 
@@ -109,6 +166,6 @@ launch_find_log(
 	if (!path || !is_relative(log) || access(path, F_OK) == 0)
 		return path;
 	mem_free(path);
-	log_origin_of_app(&origin, l->options.directory, launch_get_release(g->launch), g->conf);
+	find_origin(l, g->launch, &origin);
 	return mem_strdup(logpath_locate(&origin, log.path, full));
 }

@@ -5,6 +5,7 @@
 #include "broodd/launch/releaselink.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -158,6 +159,24 @@ release_has_moved(const struct release *r)
 		if (release_link_has_moved(r, i))
 			return true;
 	return false;
+}
+
+bool
+release_resolve_links(const struct release *r, const char *path, char ret[static PATH_MAX])
+{
+	struct link_walk w = {.directory = "/", .path = path, .len = strlen(path)};
+	const char *target = NULL, *rest = NULL;
+
+	while (next_link(&w)) {
+		size_t i = index_of(r, w.place);
+
+		if (i < r->links.len) {
+			target = r->targets.items[i];
+			rest = path + w.end;
+		}
+	}
+	return target && access(target, F_OK) == 0 &&
+	       snprintf(ret, PATH_MAX, "%s%s", target, rest) < PATH_MAX;
 }
 
 /* Returns the old target of the first link in the path that has moved, or NULL. */

@@ -4,6 +4,7 @@
 #ifndef BROOD_LAUNCH_RELEASELINK_H
 #define BROOD_LAUNCH_RELEASELINK_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -26,6 +27,10 @@ void release_add_links(
 bool release_link_has_moved(const struct release *r, size_t i);
 /* Returns true if some link does. */
 bool release_has_moved(const struct release *r);
+
+/* Writes to ret where an absolute path led when r was resolved, whether or not its links have moved since. Other links
+ * stay in it. Returns false if the path has none of r's links, or if that target is gone. */
+bool release_resolve_links(const struct release *r, const char *path, char ret[static PATH_MAX]);
 
 /* The next functions replace each link that has moved with its old target. They take a string from
  * malloc(), which may be NULL, and return one. They return NULL without memory. */

@@ -19,6 +19,7 @@
 #include "lib/conf/links.h"
 #include "lib/log/log.h"
 #include "lib/util/err.h"
+#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 
 static const struct release *
@@ -47,16 +48,22 @@ find_recalled(const struct recalled *all)
 	return newest ? newest->served.release : NULL;
 }
 
+static bool
+has_relative_log(const struct conf *conf)
+{
+	return conf->master.log == LOG_TO_FILE && *conf->master.log_path != '/';
+}
+
 void
 origin_of_master_log(const struct loop *l, const struct conf *conf, struct log_origin *ret)
 {
 	const struct release *running = origin_of_served(l->core);
 
-	if (conf->master.log != LOG_TO_FILE || *conf->master.log_path == '/') {
+	if (!has_relative_log(conf)) {
 		*ret = (struct log_origin){0};
 		return;
 	}
-	log_origin_init(ret, l->options.directory,
+	log_origin_of_master(ret, l->options.directory,
 	    running ? running : find_recalled(l->options.recalled), conf_master_log_user(conf));
 }
 
@@ -67,6 +74,65 @@ origin_reopen_master_log(struct loop *l)
 
 	origin_of_master_log(l, l->conf, &origin);
 	output_reconfigure(l->output, l->conf, &origin);
+}
+
+/* Returns the generation whose configuration says where the app's output goes, if it has a relative log. */
+static const struct generation *
+find_relative_logger(const struct app *a)
+{
+	const struct generation *g = a->generation;
+
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->target && op->target->number == a->output_number)
+			g = op->target;
+	return g && a->wanted != APP_GO && log_origin_matters(g->conf) ? g : NULL;
+}
+
+static uint64_t
+hash_place(uint64_t hash, const struct release *r)
+{
+	if (!r)
+		return hash;
+	for (size_t i = 0; i < r->targets.len; i++)
+		hash = fnv_add(hash, r->targets.items[i], strlen(r->targets.items[i]) + 1);
+	return fnv_add(hash, r->base, strlen(r->base) + 1);
+}
+
+/* The releases change once for each app of a deploy, so this test must not touch the disk. */
+static uint64_t
+hash_log_places(const struct loop *l)
+{
+	const struct generation *newest = rollback_find_newest(l->core, false);
+	uint64_t hash = hash_place(FNV_BEGIN, has_relative_log(l->conf) ? release_of(newest) : NULL);
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		const struct generation *g = find_relative_logger(a);
+
+		if (g)
+			hash = hash_place(hash, log_origin_choose(a, release_of(g), newest));
+	}
+	return hash;
+}
+
+void
+origin_move_logs(struct loop *l)
+{
+	uint64_t places = hash_log_places(l);
+
+	if (places == l->master->log_places)
+		return;
+	l->master->log_places = places;
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		const struct generation *g = find_relative_logger(a);
+		struct err e;
+
+		if (g && launch_prepare_output(l, g->launch, &e) < 0)
+			log_warn("log_refused", &(struct log_who){.app = a->name, .slot = -1},
+			    "keeping the current log destination: %s", e.text);
+	}
+	output_use_prepared(l->output);
+	if (has_relative_log(l->conf))
+		origin_reopen_master_log(l);
 }
 
 static bool

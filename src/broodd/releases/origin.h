@@ -26,6 +26,8 @@ void origin_keep(struct loop *l);
 void origin_of_master_log(const struct loop *l, const struct conf *conf, struct log_origin *ret);
 /* Opens the master's log where the configuration in force and the origin put it. */
 void origin_reopen_master_log(struct loop *l);
+/* Moves relative logs to the release that serves, if that has changed. */
+void origin_move_logs(struct loop *l);
 void origin_done(struct loop *l);
 
 #endif
