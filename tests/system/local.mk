@@ -74,6 +74,7 @@ long_system_tests = \
 	tests/system/187-logs.bats \
 	tests/system/340-user-links.bats \
 	tests/system/341-relative-logs.bats \
+	tests/system/365-log-accounting.bats \
 	tests/system/325-log-streams.bats \
 	tests/system/326-translations.bats \
 	tests/system/327-supervisord-update.bats \
