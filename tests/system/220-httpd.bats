@@ -79,8 +79,8 @@ has_the_status() {
 	is 200 /status.json && [ "$(jq -c "$members" "$T/body")" = "$(ctl status --json | jq -c "$members")" ]
 }
 
-@test "an app that does not work is named by readyz, and its last words are in the page" {
-	http_conf
+@test "an app that does not work is named by readyz, and last_words = yes shows its last words" {
+	http_conf 'last_words = yes'
 	cat >> "$CONF" << 'END'
 [app:broken]
 command = sh -c 'echo "<script>alert(1)</script>" >&2; exit 3'
@@ -93,6 +93,39 @@ END
 	retry_until 20 names_broken
 	is 200 /livez
 	retry_until 20 has_last_words
+}
+
+@test "by default, no page gets a worker's output, and a reload changes that in both directions" {
+	local own=$HTTP
+
+	echo 'echo "cannot parse postgres://shop:hunter2@db" >&2; exit 3' > crash.sh
+	http_conf $'[app:broken]\ncommand = sh crash.sh\nworkers = 1\nrestart_limit = 1/1m
+[app:job]\ncommand = sh crash.sh\nschedule = 0 3 1 1 *'
+	start_master_unready
+	run_failing ctl run-now job
+	free_port
+	spawn brood-httpd -i "$NAME" -l "127.0.0.1:$PORT"
+	for HTTP in "$PORT" "$own"; do
+		retry_until 20 hides_last_words
+		json_holds '.apps[2].last_runs[0].last_words_hidden' < "$T/body"
+	done
+	[[ $(ctl why broken) == *hunter2* && $(ctl describe --json broken) == *hunter2* ]]
+
+	sed -i '/^\[http\]/a last_words = yes' "$CONF"
+	ctl reload web
+	retry_until 20 shows_password
+	sed -i '/^last_words/d' "$CONF"
+	ctl reload web
+	retry_until 20 hides_last_words
+}
+
+hides_last_words() {
+	is 200 /page.json && ! grep -q hunter2 "$T/body" &&
+		json_holds '[.apps[1, 2].last_deaths[0].last_words_hidden] | all' < "$T/body"
+}
+
+shows_password() {
+	is 200 /page.json && grep -q hunter2 "$T/body"
 }
 
 @test "a scheduled job that failed does not make readyz fail" {

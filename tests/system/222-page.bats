@@ -32,6 +32,7 @@ command = true
 schedule = 0 3 1 1 *
 [http]
 listen = 127.0.0.1:$HTTP
+last_words = yes
 END
 	start_master
 	retry_until 20 answers "$HTTP"
