@@ -61,6 +61,7 @@ struct cli {
 	/* Only `brood pm2` and `brood supervisorctl` set these. */
 	bool is_supervisorctl;
 	bool raw; /* logs: no prefix */
+	bool only_starts_job; /* run-now returns once the job is under way */
 	bool stop_first; /* a restart rather than a reload; see `deploy` in brood-protocol(7) */
 	const struct fileapps_input *pm2;
 	/* arguments after the verb */

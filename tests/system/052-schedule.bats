@@ -48,7 +48,7 @@ is_scheduled() {
 	run -0 ctl why job
 	[[ $output == *"It runs next at "* ]]
 	[ ! -s runs ]
-	run -0 ctl run-now slow
+	run -0 ctl run-now --no-wait slow
 	retry_until 90 runs 1
 	retry_until 20 bot_was_replaced
 	retry_until 20 is_scheduled
@@ -108,11 +108,130 @@ bot_was_replaced() {
 	run -0 ctl shutdown
 }
 
+# start_job LINE...: the job counts its attempts, waits for a file, and exits with the code in it.
+start_job() {
+	cat > job.sh <<- 'END'
+		trap 'exit 0' TERM
+		echo >> runs
+		until [ -s "code.$BROOD_SLOT" ]; do sleep 0.05; done
+		code=$(cat "code.$BROOD_SLOT"); rm "code.$BROOD_SLOT"
+		echo "the disk says $code" >&2
+		exit "$code"
+	END
+	: > runs
+	printf '%s\n' '[app:job]' 'command = sh job.sh' 'schedule = 0 3 1 1 *' 'ready = delay:10ms' "$@" |
+		write_conf
+	start_master
+}
+
+# Starts `brood run-now`, and returns once that is waiting.
+run_in_background() {
+	: > said
+	spawn sh -c 'exec brood run-now job > said 2>&1'
+	retry_until 20 grep -q 'waiting for job' said
+}
+
+ends_with() {
+	local code=0
+
+	retry_until 20 ended "$SPAWNED"
+	wait "$SPAWNED" || code=$?
+	cat said
+	[ "$code" = "$1" ]
+}
+
+@test "run-now waits for the job, also across a deploy and an upgrade, and fails if it does" {
+	start_job
+	run_in_background
+	ctl deploy
+	ctl upgrade
+	run ! ended "$SPAWNED"
+	echo 3 > code.0
+	ends_with 1
+	grep -q 'job failed: exit 3' said
+	grep -q 'the disk says 3' said
+
+	run_in_background
+	echo 0 > code.0
+	ends_with 0
+	grep -qx 'job: 1/1 done' said
+	# An earlier success is not this run's.
+	run_in_background
+	echo 4 > code.0
+	ends_with 1
+}
+
+@test "run-now waits for every worker, and for retries" {
+	start_job 'workers = 2' 'restart = on-failure' 'restart_delay = 10ms' 'restart_limit = 3/1h'
+	run_in_background
+	echo 0 > code.0
+	echo 1 > code.1
+	retry_until 20 runs 3
+	run ! ended "$SPAWNED"
+	echo 0 > code.1
+	ends_with 0
+
+	run_in_background
+	echo 0 > code.0
+	retry_until 20 fails_again
+	ends_with 1
+}
+
+fails_again() {
+	[ -e code.1 ] || echo 1 > code.1
+	ended "$SPAWNED"
+}
+
+@test "run-now fails if the job is stopped or times out, even though it then exits with 0" {
+	start_job
+	run_in_background
+	ctl stop job
+	ends_with 1
+	grep -q 'stopped before it finished' said
+
+	echo 'timeout = 1s' >> "$CONF"
+	ctl start job
+	run -1 ctl run-now job
+	[[ $output == *timeout* ]]
+}
+
+@test "a signal or --timeout ends only the wait of run-now, and a lost master is no success" {
+	start_job
+	run_in_background
+	kill "$SPAWNED"
+	ends_with 143
+	grep -q 'job keeps running' said
+	echo 0 > code.0
+	retry_until 20 is_scheduled
+	run -124 ctl run-now --timeout 1s job
+	echo 0 > code.0
+	retry_until 20 is_scheduled
+	[ "$(json_of '.apps[0].crashes' status)" = 0 ]
+
+	run_in_background
+	ctl shutdown
+	retry_until 20 ended "$SPAWNED"
+	ends_with 1 || grep -q 'outcome is unknown' said
+}
+
+@test "run-now does not wait for a server to end" {
+	write_conf <<- END
+		[app:web]
+		command = badworker
+		workers = 1
+		listen = 127.0.0.1:$PORT
+		restart = never
+	END
+	start_master
+	ctl kill web.0 KILL
+	retry_until 20 ctl run-now web
+	answers "$PORT"
+}
+
 @test "run-now of a job that runs already, or is stopped, says so" {
 	run -0 brood start -a job --schedule @yearly --set stop_timeout=5s -- sleep 1000
 	NAME=job
-	run -0 ctl run-now job
-	[[ $output == *"job: started" ]]
+	run -124 ctl run-now --timeout 2s job
 	run -1 ctl run-now job
 	[[ $output == *"job is already running"* ]]
 	run -0 ctl stop job

@@ -115,7 +115,7 @@ END
 	write_conf < <(printf '%s\n' '[app:a]' 'command = bash app.sh' 'directory = current' 'workers = 1' \
 		'ready = fd:9' '[app:job]' 'command = sleep 1000' 'schedule = @yearly' '[http]' "listen = 127.0.0.1:$HTTP")
 	start_master
-	ctl run-now job
+	ctl run-now --no-wait job
 	ln -sfn releases/2 current
 	run -1 ctl deploy a
 	retry_until 20 answers "$HTTP"

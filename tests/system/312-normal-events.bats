@@ -133,7 +133,7 @@ has_event() {
 	conf "${JOB[@]}" "command = perl -e 'fork and open(F, q(>&=9)) and syswrite(F, chr 10); sleep'" \
 		'stop_group = no' 'no_new_privs = yes' '[app:job]' 'command = sleep 1000' 'schedule = @yearly'
 	start_master
-	ctl run-now job
+	ctl run-now --no-wait job
 	ctl ls | grep -E '^job +running '
 	ctl describe a | grep 'no_new_privs .*sudo'
 	run -0 ctl stop a

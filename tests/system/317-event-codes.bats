@@ -33,7 +33,8 @@ replayed() {
 }
 
 @test "scrambled: a plan, a dependency, an assumption and a job" {
-	local kept=('[app:db]' "${IDLE[@]}" 'redeploy = no' '[app:job]' "${IDLE[@]}" 'schedule = 0 0 29 2 *')
+	local kept=('[app:db]' "${IDLE[@]}" 'redeploy = no' '[app:job]' "${JOB[@]}" 'command = sleep 0.5'
+		'schedule = 0 0 29 2 *')
 
 	conf "${kept[@]}"
 	start_master
@@ -42,7 +43,7 @@ replayed() {
 	run -0 replayed deploy
 	[[ $output == *"keeping db (unchanged); leaving off stopped"* && $output != *assuming* ]]
 	run -0 replayed run-now job
-	[ "${lines[-1]}" = "job: started" ]
+	[ "${lines[-1]}" = "job: 1/1 done" ]
 	run -1 replayed run-now off
 	ctl stop a b
 	run -0 replayed start b

@@ -19,6 +19,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/features.c \
 	src/brood/commands/features.h \
 	src/brood/commands/historyverb.c \
+	src/brood/commands/jobwait.c \
+	src/brood/commands/jobwait.h \
 	src/brood/commands/list.c \
 	src/brood/commands/list.h \
 	src/brood/commands/metricsverb.c \

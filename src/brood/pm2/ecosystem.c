@@ -357,6 +357,7 @@ restart_and_run_jobs(struct pm2_call *c, const char *const *words)
 		json_decref(found);
 	}
 	apps = pm2_group(jobs);
+	c->cli.only_starts_job = true;
 	code |= pm2_run_verb(c, verb_find("run-now"), apps);
 	json_decref(apps);
 	json_decref(jobs);
