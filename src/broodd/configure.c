@@ -676,6 +676,15 @@ select_apps(
 	return 0;
 }
 
+static void
+plan_sections(const struct loop *l, struct changes *c)
+{
+	struct conf before = *l->conf;
+
+	before.http = httpd_settings(l);
+	changes_compare_sections(c, &before);
+}
+
 int
 configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish, bool check,
     struct changes *ret, struct err *e)
@@ -696,6 +705,7 @@ configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish,
 	if (r < 0)
 		return err_set(e, r, "out of memory");
 	release_add_changes(l, wish->is_automatic, ret);
+	plan_sections(l, ret);
 	if (wish->apps || is_about_one(app, wish))
 		r = select_apps(l, app, wish->apps, ret, e);
 	else

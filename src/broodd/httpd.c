@@ -195,6 +195,14 @@ httpd_follow(struct loop *l)
 		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
 }
 
+struct conf_http
+httpd_settings(const struct loop *l)
+{
+	const struct httpd *h = l->master->httpd;
+
+	return h && h->conf ? h->conf->http : (struct conf_http){0};
+}
+
 /* A master that is started next wants the address. A short sleep is fine here, because this master has
  * nothing else left to do. */
 static void

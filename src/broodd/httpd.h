@@ -7,6 +7,7 @@
 #define BROOD_MASTER_HTTPD_H
 
 struct conf;
+struct conf_http;
 struct err;
 struct loop;
 
@@ -16,6 +17,9 @@ int httpd_check(const struct conf *conf, struct err *e);
 /* Makes the process what [http] of the configuration in force says: starts it, ends it, or replaces it
  * if the section has changed. */
 void httpd_follow(struct loop *l);
+/* Returns the settings of the last httpd_follow(), whose `listen` is NULL if there is no page. A reload of one app
+ * changes the configuration in force, but not the page. */
+struct conf_http httpd_settings(const struct loop *l);
 /* Ends the process. Call this when no worker is left, so that people can watch them stop. */
 void httpd_done(struct loop *l);
 

@@ -189,6 +189,7 @@ PROCESS = {
 
 PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT,
              "keys?": List(TEXT), "stays_stopped?": BOOL, "exempt?": BOOL})
+SECTIONS = List({"section": TEXT, "action": one_of("add change remove"), "why": TEXT, "keys": List(TEXT)})
 EVENT = {
     "seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"), "code?": re.compile("[a-z_]+$"),
     "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT, "pid?": COUNT,

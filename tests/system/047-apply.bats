@@ -215,3 +215,42 @@ plan() {
 	run -0 brood start all
 	run -0 brood delete -i all.conf
 }
+
+sections() {
+	brood "$@" --json | jq -r '[.sections[]? | [.action, .section] + .keys | join(" ")] | join(", ")'
+}
+
+@test "apply, deploy and their dry runs report changes to hooks, [http] and [master]" {
+	local page=('[hook:page]' 'on = died' 'command = true') http
+
+	has_apps "${page[@]}"
+	brood apply
+	[ -z "$(sections apply --dry-run)" ]
+	brood upgrade
+	[ -z "$(sections apply --dry-run)" ]
+
+	has_apps
+	run -0 brood apply --dry-run
+	[[ $output == *"remove  [hook:page]"* && $output != *"nothing to change"* ]]
+	[ "$(sections deploy --dry-run)" = 'remove hook:page' ]
+	run -0 brood apply
+	[[ $output == *"removing [hook:page]"* && $output != *"nothing to change"* ]]
+	[ -z "$(sections apply)" ]
+
+	has_apps "${page[@]}"
+	brood apply --json | json_holds '.sections[0].action == "add" and .message != "nothing to change"'
+	has_apps "${page[@]}" 'pause = 1m'
+	sed -i -e '/^name = /d' -e '/^\[master\]/a name = other' "$CONF"
+	[ "$(sections apply --dry-run)" = 'change master name, change hook:page pause' ]
+	[[ $(brood apply --dry-run) == *"the master has to restart for name"* ]]
+
+	# A reload of one app does not start the page, so that change is still to come.
+	http=$PORT
+	free_port
+	set -- '[http]' "listen = 127.0.0.1:$PORT"
+	PORT=$http
+	has_apps "${page[@]}" "$@"
+	brood reload jobs
+	[ "$(sections apply --dry-run)" = 'add http' ]
+	brood shutdown
+}

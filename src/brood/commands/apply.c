@@ -14,9 +14,9 @@
 static enum tint
 tint_of(const char *action)
 {
-	if (strcmp(action, "start") == 0)
+	if (strcmp(action, "start") == 0 || strcmp(action, "add") == 0)
 		return TINT_GOOD;
-	if (strcmp(action, "reload") == 0)
+	if (strcmp(action, "reload") == 0 || strcmp(action, "change") == 0)
 		return TINT_WARN;
 	return strcmp(action, "remove") == 0 ? TINT_BAD : TINT_DIM;
 }
@@ -47,10 +47,14 @@ apply_print_plan(const struct cli *cli, const json_t *plan)
 	json_array_foreach(plan, i, step)
 	{
 		const char *action = text_of(step, "action"), *why = text_of(step, "why");
+		char section[80];
 
+		(void)snprintf(section, sizeof(section), "[%s]", text_of(step, "section"));
 		if (strcmp(action, "keep") != 0)
 			steps++;
-		if (strcmp(action, "keep") != 0 || *why)
+		if (json_object_get(step, "section"))
+			print_step(cli, action, section, why);
+		else if (strcmp(action, "keep") != 0 || *why)
 			print_step(cli, action, text_of(step, "app"), why);
 		else
 			str_addf(&kept, "%s%s", kept.len > 0 ? ", " : "", text_of(step, "app"));

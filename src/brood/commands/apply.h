@@ -10,7 +10,8 @@
 struct cli;
 struct target;
 
-/* Prints the plan: what is going to happen to each app. Prints nothing with --json. */
+/* Prints the plan: what is going to happen to each app. A step may have "section" in place of "app". Prints
+ * nothing with --json. */
 void apply_print_plan(const struct cli *cli, const json_t *plan);
 /* Returns true if the plan starts or rolls out that app; name may be NULL. */
 bool apply_changes(const json_t *plan, const char *name);

@@ -9,6 +9,7 @@
 
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
+#include "lib/conf/sectiondiff.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/ops/migration.h"
@@ -121,12 +122,57 @@ changes_make(const struct core *core, struct conf *conf, struct changes *ret)
 	return 0;
 }
 
+static void
+add_key_names(struct str *out, const struct words *keys)
+{
+	for (size_t i = 0; i < keys->len; i++)
+		str_addf(out, "%s%s", i > 0 ? ", " : "", keys->items[i]);
+}
+
+static void
+add_section_change(void *list, const struct section_change *change)
+{
+	static const char *const actions[SECTION_ACTION_MAX] = {
+	    [SECTION_ADDED] = "add",
+	    [SECTION_CHANGED] = "change",
+	    [SECTION_REMOVED] = "remove",
+	};
+	json_t *o = json_object(), *keys = json_array();
+	struct str why = {0};
+
+	for (size_t i = 0; i < change->keys.len; i++)
+		(void)json_array_append_new(keys, json_string(change->keys.items[i]));
+	add_key_names(&why, &change->keys);
+	if (change->fixed_keys.len > 0) {
+		str_add(&why, "; the master has to restart for ");
+		add_key_names(&why, &change->fixed_keys);
+	}
+	json_put_text(o, "section", change->section);
+	json_put_text(o, "action", actions[change->action]);
+	json_put_text(o, "why", str_text(&why));
+	json_put(o, "keys", keys);
+	(void)json_array_append_new(list, o);
+	str_free(&why);
+}
+
+void
+changes_compare_sections(struct changes *c, const struct conf *before)
+{
+	c->sections = json_array();
+	conf_diff_sections(before, c->conf, add_section_change, c->sections);
+	if (json_array_size(c->sections) > 0)
+		return;
+	json_decref(c->sections);
+	c->sections = NULL;
+}
+
 void
 changes_done(struct changes *c)
 {
 	for (size_t i = 0; i < c->len; i++)
 		str_free(&c->items[i].why);
 	str_free(&c->skipped);
+	json_decref(c->sections);
 	mem_free(c->items);
 	conf_unref(c->conf);
 	*c = (struct changes){0};

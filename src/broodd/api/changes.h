@@ -48,12 +48,15 @@ struct changes {
 	struct app_change *items; /* apps of conf in its order, then those that it does not have */
 	size_t len;
 	struct str skipped; /* the directory of a release that is left out because it has failed */
+	json_t *sections; /* from changes_compare_sections(), or NULL */
 };
 
 /* Compares the apps of core with those of conf. An app that an operator stopped stays stopped.
  * Returns 0, or -ENOMEM. Call changes_done() after success. */
 int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
 void changes_done(struct changes *c);
+/* Adds what differs from `before` outside the apps, as an array of {section, action, why, keys}. */
+void changes_compare_sections(struct changes *c, const struct conf *before);
 /* Replaces the explanation, and clears the members that describe it. */
 void change_explain(struct app_change *item, const char *why);
 /* Completes the plan for a command of that kind. named: an app that is never kept, or NULL. */

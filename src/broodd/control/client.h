@@ -42,6 +42,7 @@ struct waiter {
 	worker_id caller;		/* the worker that sent the request, or 0 */
 	json_t *id;			/* id of the request, owned */
 	json_t *changes;		/* `apply`, `deploy`: the plan, a reference; else NULL */
+	json_t *sections;		/* its changes outside the apps, a reference; or NULL */
 	char app[49];			/* "" = all */
 	uint64_t since_ms;		/* wall clock; later deaths of workers explain a failure */
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */

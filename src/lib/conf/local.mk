@@ -34,6 +34,8 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/reader.c \
 	src/lib/conf/readynames.c \
 	src/lib/conf/schema.c \
+	src/lib/conf/sectiondiff.c \
+	src/lib/conf/sectiondiff.h \
 	src/lib/conf/socketplan.c \
 	src/lib/conf/socketplan.h \
 	src/lib/conf/special.c \
