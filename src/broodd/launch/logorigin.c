@@ -23,9 +23,7 @@
 static bool
 holds_config(const struct release *r)
 {
-	if (!r || !r->file)
-		return false;
-	return path_is_inside(r->file, r->base) || (r->config && release_contains(r, r->config));
+	return r && r->file && path_is_inside(r->file, r->base);
 }
 
 static void
@@ -123,7 +121,8 @@ log_origin_of_master(
 const struct release *
 log_origin_choose(const struct app *a, const struct release *own, const struct generation *newest)
 {
-	const struct release *served = a && a->served ? launch_get_release(a->served->launch) : NULL;
+	const struct release *served =
+	    a && a->served ? launch_get_release(a->served->launch) : NULL;
 	const struct release *last = newest ? launch_get_release(newest->launch) : NULL;
 
 	if (!holds_config(own))

@@ -103,7 +103,8 @@ static uint64_t
 hash_log_places(const struct loop *l)
 {
 	const struct generation *newest = rollback_find_newest(l->core, false);
-	uint64_t hash = hash_place(FNV_BEGIN, has_relative_log(l->conf) ? release_of(newest) : NULL);
+	uint64_t hash =
+	    hash_place(FNV_BEGIN, has_relative_log(l->conf) ? release_of(newest) : NULL);
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		const struct generation *g = find_relative_logger(a);

@@ -33,7 +33,7 @@ struct logrecord {
 	uint8_t form; /* enum logrecord_form */
 	char app[LOGRECORD_APP_SIZE];
 	bool has_local_time; /* TIME has the local offset; only in the form text */
-	bool takes_loss; /* the record is empty: the next writer will report what this one has lost */
+	bool takes_loss; /* no lines; the next writer will record this one's loss */
 	uint32_t slot;
 	int32_t pid;
 	uint32_t len;
