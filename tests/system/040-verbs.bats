@@ -789,7 +789,7 @@ why_has() {
 	run -0 brood apply
 	retry_until 60 why_has 'last replaced .*max_memory'
 	brood ls | grep -q 'hit its memory limit'
-	why_has '^running: fat, thin$'
+	retry_until 20 why_has '^running: fat, thin$'
 	run -0 brood why fat
 	[[ $output == *max_memory* && $output != *"Reason for the stop"* ]]
 	run -0 brood shutdown --all

@@ -26,6 +26,7 @@ command = python3 -B app.py
 directory = $T/site
 workers = 1
 listen = none
+handover = beside
 ready = notify
 restart_delay = 10ms
 watch = $1

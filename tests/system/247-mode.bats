@@ -175,11 +175,35 @@ is_replaced() {
 }
 
 @test "a deploy that adds an app to a project names mode = single for that app alone" {
-	job=$'command = sleep 600\nlisten = none\nready = delay:50ms'
+	job=$'command = sleep 600\nlisten = none\nready = delay:50ms\nstop_timeout = 1m'
 	printf '[app:mailer]\n%s\n' "$job" > brood.conf
 	run -0 brood deploy
 	[[ $output == *'mailer: '*'mode = single'* ]]
 	printf '[app:beat]\n%s\n' "$job" >> brood.conf
 	run -0 brood deploy
 	[[ $(grep 'mode = single' <<< "$output") =~ ^beat:[^$'\n']*$ ]]
+}
+
+@test "by default, a program without a port never runs twice, and a server gets all its workers" {
+	cat > mailer.py <<- 'END'
+		import fcntl, os, signal, time
+		lock = open("mailer.lock", "w")
+		try:
+		    fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+		except OSError:
+		    open("twice", "w")
+		signal.signal(signal.SIGTERM, lambda *_: (time.sleep(0.2), os._exit(0)))
+		time.sleep(600)
+	END
+	write_app '[app:mailer]' 'command = python3 mailer.py'
+	export WEB_CONCURRENCY=3
+	for step in deploy deploy upgrade reload; do
+		brood "$step"
+		ready_is 3
+		ready_is 1 mailer
+		[ ! -e twice ]
+	done
+	echo 'workers = 2' >> brood.conf
+	brood apply
+	retry_until 20 test -e twice
 }

@@ -49,10 +49,10 @@ reboot() {
 @test "after a deploy in place with equal settings, a rollback undoes no older change, even after a boot" {
 	write_code . 1
 	echo TOKEN=revoked > .env
-	app web 'dotenv = .env' > brood.conf
+	app web 'dotenv = .env' 'handover = beside' > brood.conf
 	brood deploy
 	echo TOKEN=valid > .env
-	app api >> brood.conf
+	app api 'handover = beside' >> brood.conf
 	brood deploy
 	write_code . 2
 	brood deploy api

@@ -443,6 +443,7 @@ blames_exit_1() {
 	echo 'exec sleep 1000' > app.sh
 	start_app "command = sh app.sh
 listen = none
+handover = beside
 ready = exec:test ! -e broken"
 	why_has '^running: shop; '
 	echo 'exit 3' | tee broken > app.sh

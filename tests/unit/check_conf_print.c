@@ -140,6 +140,7 @@ assert_same_choices(const struct conf_app *a, const struct conf_app *b, const ch
 #define ASSERT_SAME(member) ck_assert_msg(a->member == b->member, #member " differs after\n%s", text)
 	ASSERT_SAME(restart_limit_unset);
 	ASSERT_SAME(ready_timeout_unset);
+	ASSERT_SAME(stop_timeout_unset);
 	ASSERT_SAME(max_generations_unset);
 	ASSERT_SAME(orphans_set);
 	ASSERT_SAME(log_err_set);
@@ -313,6 +314,10 @@ static const struct {
 } upgrades[] = {
     {"command = app\nworkers = 2", "command = app\nworkers = 2", ""},
     {"command = app\nworkers = 2", "command = app\nworkers = 2\nno_new_privs = yes", ""},
+    {"command = app\nworkers = auto", "command = app\nworkers = infer", ""},
+    {"command = app\nworkers = auto\nlisten = *:80",
+        "command = app\nworkers = infer\nlisten = *:80", ""},
+    {"command = app\nworkers = 2", "command = app", "workers"},
     {"command = postgres\nworkers = 1\nhandover = after", "command = postgres", ""},
     {"command = node a\nmode = single\nworkers = 1\nhandover = after",
         "command = node a\nmode = single", ""},
@@ -544,7 +549,7 @@ END_TEST
 
 START_TEST(every_default_is_written_as_it_prints)
 {
-	struct conf *c = must_load("[app:web]\nworkers = auto\n[hook:x]\non = died\ncommand = x\n");
+	struct conf *c = must_load("[app:web]\nworkers = infer\n[hook:x]\non = died\ncommand = x\n");
 
 	for (size_t i = 0; i < schema_len; i++) {
 		const struct key *key = &schema[i];

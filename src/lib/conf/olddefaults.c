@@ -18,6 +18,7 @@ static const struct {
     {"message_max", "64K"},
     {"no_new_privs", "yes"},
     {"node_primary", "no"},
+    {"workers", "auto"},
 };
 
 /* Returns NULL if the default has not changed. */
@@ -67,6 +68,9 @@ olddefaults_is_left_to_brood(const struct conf_app *app, const struct key *key, 
 
 	if (!find_old_default(key))
 		return false;
+	/* Printed text always has `workers`, so only the value can tell. */
+	if (key->type == &type_workers)
+		return strcmp(value, olddefaults_get(app, key)) == 0;
 	if (!app_has_key(app, key->name))
 		return true;
 	/* Printed text spells out what the mode implies, so such a key only seems to be written. */
