@@ -68,7 +68,7 @@ logtrail_add(struct logtrail *t, uint64_t hash, const char *time)
 	if (t->is_seed)
 		logtrail_clear(t);
 	if (t->len == 2 * KEPT_LINES) {
-		memcpy(t->hashes, t->hashes + KEPT_LINES, KEPT_LINES * sizeof(*t->hashes));
+		memmove(t->hashes, t->hashes + KEPT_LINES, KEPT_LINES * sizeof(*t->hashes));
 		t->len = KEPT_LINES;
 	}
 	if (ARRAY_RESERVE(t->hashes, t->cap, t->len + 1) < 0)
