@@ -122,9 +122,14 @@ END
 	done > "$T/apps"
 	# shellcheck disable=SC2059
 	printf "${section}no_new_privs = no\n" allowed "$T/calls" >> "$T/apps"
+	# A start script finds its node in PATH.
+	mkdir -m 755 "$T/bin" && ln "$T/capable" "$T/bin/node"
+	printf '#!/bin/sh\nexec node "$@"\n' > "$T/start" && chmod 755 "$T/start"
+	# shellcheck disable=SC2059
+	printf "${section}no_new_privs = yes\n[env:script]\nPATH = $T/bin\n" script "$T/start" >> "$T/apps"
 	write_conf < "$T/apps"
 	start_master
-	for name in capable setuid calls; do
+	for name in capable setuid calls script; do
 		retry_until 20 has_event privileges_denied $name
 	done
 	log_has 'allowed.*sudo: The'

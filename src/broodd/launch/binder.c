@@ -161,6 +161,21 @@ check_program(const struct launch *la, struct err *e)
 	return r;
 }
 
+/* Replaces *path by the `node` that a script or a package manager would run, if that has file capabilities. */
+static void
+prefer_capable_node(const struct launch *la, char **path)
+{
+	char *node = NULL;
+
+	if (spawn_resolve("node", la->directory, environment_get(&la->env, "PATH"), &node) == 0 &&
+	    has_capabilities(la, node)) {
+		free(*path);
+		*path = node;
+	} else {
+		free(node);
+	}
+}
+
 void
 binder_warn_of_privileges(struct loop *l, const struct launch *la)
 {
@@ -171,11 +186,13 @@ binder_warn_of_privileges(struct loop *l, const struct launch *la)
 
 	if (!launch_has_no_new_privs(la, true) || find_binary(la, &path, &elf) != 1)
 		return;
+	if (la->runtimes.wrapped_node)
+		prefer_capable_node(la, &path);
 	if (has_capabilities(la, path))
 		tell(l, LOG_LEVEL_WARN, "privileges_denied", &who,
 		    "%s has file capabilities, which no_new_privs denies%s; use %s, or remove them "
 		    "with `setcap -r`",
-		    path, nodewords_is_node(path) ? ", so it also ignores NODE_OPTIONS" : "", remedy);
+		    path, nodewords_is_node(path) ? ", so it also ignores NODE_OPTIONS and NODE_PATH" : "", remedy);
 	else if (is_setid(la, path) && worker_uid(la) != 0)
 		tell(l, LOG_LEVEL_WARN, "privileges_denied", &who,
 		    "%s is setuid or setgid, which no_new_privs disables; to allow it, use %s", path,

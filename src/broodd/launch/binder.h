@@ -31,7 +31,7 @@ void binder_hint(struct loop *l, const char *app, const char *last_words);
 /* Warns, once for each launch, that the master may not inspect a thread that called bind(). */
 void binder_explain_opaque(struct loop *l, struct launch *la, pid_t thread);
 
-/* Warns if the program or its interpreter has privileges that no_new_privs will deny. */
+/* Warns if the program, its interpreter or the Node.js behind it has privileges that no_new_privs will deny. */
 void binder_warn_of_privileges(struct loop *l, const struct launch *la);
 
 #endif
