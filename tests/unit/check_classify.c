@@ -326,6 +326,23 @@ START_TEST(options_in_a_node_config_file_count_as_node_options)
 }
 END_TEST
 
+START_TEST(a_large_config_file_is_the_apps_own)
+{
+	char directory[] = "/tmp/brood-mentions.XXXXXX";
+	char **argv = split("node x.js --config-file my.json");
+	const struct mentions_command command = {argv, "", mkdtemp(directory), "/none"};
+	bool has_options;
+
+	ck_assert_int_eq(chdir(directory), 0);
+	write_program("my.json", "{}");
+	ck_assert_int_eq(truncate("my.json", 300000), 0);
+	has_options = mentions_variable(&command, "NODE_OPTIONS");
+	ck_assert(unlink("my.json") == 0 && chdir("/") == 0 && rmdir(directory) == 0);
+	ck_assert(!has_options);
+	free(argv);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -343,6 +360,7 @@ main(void)
 	    sizeof(mentions) / sizeof(*mentions));
 	tcase_add_loop_test(t, options_in_a_node_config_file_count_as_node_options, 0,
 	    sizeof(node_configs) / sizeof(*node_configs));
+	tcase_add_test(t, a_large_config_file_is_the_apps_own);
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

@@ -23,7 +23,7 @@ struct mentions_command {
  * syntax is not parsed, so the search follows only paths that are spelled out. In an npm script, a
  * missing environment file does not count. If its name has a variable, the .env* files are searched, and
  * so are those that may match. For NODE_OPTIONS, "nodeOptions" in the file of Node.js's --config-file
- * counts too. */
+ * counts too, if that file can be read. */
 bool mentions_variable(const struct mentions_command *command, const char *name);
 
 #endif
