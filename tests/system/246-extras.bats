@@ -106,6 +106,56 @@ has_filter() {
 	grep -qa node-preload.cjs "/proc/$(slot_pid 0)/cmdline"
 }
 
+# Prints the option that makes Node.js read api/box.json. Versions without one get a harmless option instead.
+config_option() {
+	node --help | grep -oE -m 1 -- '--(experimental-)?config-file=' | sed 's/$/box.json/' | grep . ||
+		echo --max-http-header-size=12345
+}
+
+@test "nodeOptions apply behind npm --prefix, where brood does not look" {
+	need npm
+	mkdir api
+	echo '{"nodeOptions": {"max-http-header-size": 12345}}' > api/box.json
+	sed 's/{env.NODE_OPTIONS}/{process.argv.slice(2)}/; s/{execArgv}/{require("http").maxHeaderSize}/' \
+		app.js > api/app.js
+	echo "{\"scripts\": {\"start\": \"node $(config_option) app.js --flag 'a b'\"}}" > api/package.json
+	start_web -- npm --prefix api start
+	[ "$(ask)" = '--flag,a b 12345' ]
+}
+
+@test "nodeOptions apply in a child process of an app behind npm" {
+	need npm
+	echo '{"nodeOptions": {"max-http-header-size": 12345}}' > box.json
+	cat >> app.js <<- END
+		require('child_process').execFile(process.execPath, ['$(config_option)', '-p', 'http.maxHeaderSize'],
+			(error, out) => require('fs').writeFileSync('child', error ? error.message : out));
+	END
+	echo '{"scripts": {"start": "node app.js"}}' > package.json
+	start_web -- npm start
+	retry_until 20 grep -qsx 12345 child
+}
+
+@test "a process that cannot get its nodeOptions back fails, and names the cause" {
+	local preload
+
+	start_web -- node app.js
+	preload=$(tr '\0' '\n' < "/proc/$(slot_pid 0)/environ" | sed -n 's/^NODE_OPTIONS=--require="\(.*\)"$/\1/p')
+	# This stands in for the option, which not every version of Node.js has.
+	cat > child.js <<- END
+		process.execArgv.push('--experimental-config-file=box.json');
+		process.env.NODE_OPTIONS = process.argv[2] + '--require="$preload"';
+		require('$preload');
+		console.log('ran');
+	END
+	echo '{"nodeOptions": {"permission": true}}' > box.json
+	run -78 node child.js '' 9< app.js
+	[[ $output == *"nodeOptions in box.json"*"node_preload = no"* && $output != *ran ]]
+	# With a NODE_OPTIONS of the user's own, Node.js ignores them without brood too.
+	run -0 node child.js '--no-warnings ' 9< app.js
+	echo '{"nodeOptions": {}, "test": {}}' > box.json
+	run -0 node child.js '' 9< app.js
+}
+
 @test "a script that gives NODE_OPTIONS a default keeps it" {
 	# shellcheck disable=SC2016 # for the inner shell
 	start_web -- sh -c 'NODE_OPTIONS=${NODE_OPTIONS:---no-warnings} exec node app.js'

@@ -153,6 +153,23 @@ search(const struct files *f, const char *directory, const char *name,
 	return path;
 }
 
+bool
+package_needs_yarn(const struct files *f, const char *directory)
+{
+	char *here = mem_strdup(directory);
+	bool needs = false;
+
+	/* In a workspace, the file is at the root. Yarn 1 and 2 call it .pnp.js. */
+	for (char *slash = here; slash && !needs;) {
+		needs = files_has(f, here, ".pnp.cjs") || files_has(f, here, ".pnp.js");
+		slash = strrchr(here, '/');
+		if (slash)
+			*slash = '\0';
+	}
+	mem_free(here);
+	return needs;
+}
+
 char *
 package_find(const struct files *f, const char *directory, const char *name)
 {

@@ -19,6 +19,8 @@ char *package_name(const struct files *f, const char *directory);
 /* The "main" of package.json. */
 char *package_main(const struct files *f, const char *directory);
 bool package_exists(const struct files *f, const char *directory);
+/* Returns true if directory is in a project with Yarn's Plug'n'Play, where node finds no packages by itself. */
+bool package_needs_yarn(const struct files *f, const char *directory);
 
 /* The program that npm runs by that name, from node_modules/.bin of directory or of a directory
  * above it. */

@@ -51,6 +51,7 @@ run_script(
 	bool good;
 
 	words_free(next);
+	words_add(&t->scripts, name);
 	if (text) {
 		good = trail_add_line(t, next, text);
 	} else {

@@ -14,6 +14,7 @@ trail_done(struct trail *t)
 	words_free(&t->words);
 	words_free(&t->names);
 	words_free(&t->values);
+	words_free(&t->scripts);
 	words_free(&t->before);
 	words_free(&t->beside);
 }
@@ -22,7 +23,7 @@ bool
 trail_failed(const struct trail *t)
 {
 	return t->words.failed || t->names.failed || t->values.failed || t->before.failed ||
-	       t->beside.failed;
+	       t->beside.failed || t->scripts.failed;
 }
 
 enum step

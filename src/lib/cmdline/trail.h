@@ -22,6 +22,7 @@ struct trail {
 	/* Found. All but why is over with trail_done(). */
 	struct words words; /* the command so far */
 	struct words names, values; /* variables that scripts set before it */
+	struct words scripts; /* of package.json that led to it, outermost first */
 	struct words before; /* scripts of package.json that a wrapper would run before it */
 	struct words beside; /* others that some would run before, or after it */
 	bool supervised; /* pm2 or forever would start it, and go to the background */
