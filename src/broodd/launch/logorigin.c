@@ -23,7 +23,9 @@
 static bool
 holds_config(const struct release *r)
 {
-	return r && r->file && path_is_inside(r->file, r->base);
+	if (!r || !r->file || strstr(r->file, "../"))
+		return false;
+	return *r->file != '/' || path_is_inside(r->file, r->base);
 }
 
 static void
