@@ -228,6 +228,8 @@ refused_release_takes_no_line() {
 	kill_master
 	logs_to 1
 	ctl shutdown
+	last=$(zcat -f releases/1/log/web.log{.1*,} 2> /dev/null | grep -ao 'line [0-9]* ' | tail -n 1)
+	[[ $(brood logs -n 1 web) == *"${last:?}"* ]]
 	brood start shop
 	logs_to 1
 	[[ $(ctl describe web) == *"$T/releases/1/log/web.log"* ]]

@@ -74,6 +74,19 @@ logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1])
 	mem_free(path);
 }
 
+/* A relative log is in the release that served, although the project's link may lead to another one by now. */
+static const char *
+locate_log(const struct saved *s, const char *path, uid_t user, char full[static LOGPATH_MAX])
+{
+	char *served = *path == '/' ? NULL : saved_find_served_directory(s);
+	struct log_origin origin = {.project = served, .rule.user = user};
+	bool is_there = served && access(logpath_locate(&origin, path, full), F_OK) == 0;
+
+	mem_free(served);
+	origin.project = s->directory;
+	return is_there ? full : logpath_locate(&origin, path, full);
+}
+
 /* own: the file that "inherit" means, or NULL. */
 static void
 add_place(json_t *places, const struct saved *s, const struct conf_app *app, const char *own,
@@ -82,12 +95,11 @@ add_place(json_t *places, const struct saved *s, const struct conf_app *app, con
 	const char *const streams[CONF_OUTPUTS] = {app->log_err_set ? "out" : NULL, "err", "copy"};
 	struct conf_log log = conf_app_log(app, output);
 	json_int_t uid = log.kind == LOG_TO_FILE ? safepath_find_user(app->user) : 0;
-	const struct log_origin origin = {.project = s->directory, .rule.user = (uid_t)uid};
 	const char *path = log.kind == LOG_TO_INHERIT ? own : NULL;
 	char full[LOGPATH_MAX];
 
 	if (log.kind == LOG_TO_FILE)
-		path = logpath_locate(&origin, log.path, full);
+		path = locate_log(s, log.path, (uid_t)uid, full);
 	if (path)
 		(void)json_array_append_new(places,
 		    json_pack("{s:o, s:o, s:s*, s:b, s:b, s:I}", "app", json_shown(app->name),

@@ -116,19 +116,70 @@ add_path_beside(const struct saved *s, const char *ending, struct str *out)
 	str_addf(out, "%.*s%s", (int)(strlen(s->path) - strlen(CONF)), s->path, ending);
 }
 
-/* Returns true if the release that served still has its configuration, although a link no longer leads there. */
-static bool
-has_served_copy(const struct saved *s)
+/* Returns the contents of NAME.releases, or NULL. */
+static json_t *
+load_releases(const struct saved *s)
 {
 	struct str path = {0}, text = {0};
-	const json_t *apps;
 	json_t *releases = NULL;
-	bool has_copy = false;
 
 	add_path_beside(s, SAVEDFILE_RELEASES, &path);
 	if (savedfile_read(str_text(&path), &text, NULL) == 0)
 		releases = jsonparse(str_text(&text), text.len, 0, NULL);
-	apps = json_object_get(releases, "apps");
+	str_free(&path);
+	str_free(&text);
+	return releases;
+}
+
+/* Returns true if the instance's directory has the configuration file itself, and not a link to it. */
+static bool
+holds_own_file(const struct saved *s)
+{
+	size_t len = s->is_file && s->directory ? strlen(s->directory) : 0;
+	struct stat st;
+
+	if (len == 0 || strncmp(s->command, s->directory, len) != 0)
+		return false;
+	return strrchr(s->command, '/') == s->command + len && lstat(s->command, &st) == 0 &&
+	       S_ISREG(st.st_mode);
+}
+
+char *
+saved_find_served_directory(const struct saved *s)
+{
+	json_t *releases = holds_own_file(s) ? load_releases(s) : NULL;
+	const json_t *apps = json_object_get(releases, "apps");
+	const char *newest = NULL;
+	char *directory, *slash;
+	int most = -1;
+
+	for (size_t i = 0; i < json_array_size(apps); i++) {
+		const char *config;
+		int change;
+
+		if (json_unpack(json_array_get(apps, i), "{s:i, s:{s:{s:s}}}", "change", &change,
+		        "served", "release", "config", &config) == 0 &&
+		    change > most) {
+			most = change;
+			newest = config;
+		}
+	}
+	directory = newest ? mem_strdup(newest) : NULL;
+	slash = directory ? strrchr(directory, '/') : NULL;
+	if (slash)
+		*slash = '\0';
+	json_decref(releases);
+	return directory;
+}
+
+/* Returns true if the release that served still has its configuration, although a link no longer leads there. */
+static bool
+has_served_copy(const struct saved *s)
+{
+	json_t *releases = load_releases(s);
+	const json_t *apps = json_object_get(releases, "apps");
+	bool has_copy = false;
+
 	for (size_t i = 0; i < json_array_size(apps) && !has_copy; i++) {
 		const char *config;
 
@@ -137,8 +188,6 @@ has_served_copy(const struct saved *s)
 		           access(config, R_OK) == 0;
 	}
 	json_decref(releases);
-	str_free(&path);
-	str_free(&text);
 	return has_copy;
 }
 

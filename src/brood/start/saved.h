@@ -90,6 +90,9 @@ enum saved_boot saved_get_boot(const char *run_dir, const char *name);
 int saved_put(const char *run_dir, const char *name, const char *text, struct failure *f);
 /* Loads its configuration as its master would. Returns a reference, or NULL if it is not valid. */
 struct conf *saved_load_conf(const struct saved *s);
+/* Returns the real directory of the release that served last, which the caller frees with mem_free(). Returns NULL
+ * unless the configuration file is directly in the instance's directory. */
+char *saved_find_served_directory(const struct saved *s);
 /* Returns the value of a recorded variable, or NULL. */
 const char *saved_get_variable(const struct saved *s, const char *name);
 /* Gives this process the time zone, PATH and so on that the instance's master had. */
