@@ -63,7 +63,6 @@ listen = none
 ready = delay:100ms
 handover = beside
 stop_timeout = 2m
-log_line_max = 1M
 $(printf '%s\n' "${@:2}")
 END
 }
