@@ -197,7 +197,7 @@ complete -c brood -n '__fish_seen_subcommand_from stop' -l no-wait -d 'return wi
 complete -c brood -n '__fish_seen_subcommand_from stop' -l env -x -d 'ecosystem file: use its env_NAME section'
 complete -c brood -n '__fish_seen_subcommand_from stop' -l all -d 'all instances (start: the enabled ones)'
 complete -c brood -n '__fish_seen_subcommand_from stop' -l verbose -s v -d 'show more detail'
-complete -c brood -n '__fish_seen_subcommand_from stop' -l close -d 'also close the app\'s ports'
+complete -c brood -n '__fish_seen_subcommand_from stop' -l close -d 'fail if a port cannot be closed'
 complete -c brood -n '__fish_seen_subcommand_from stop' -l only -x -d 'PM2 or supervisord file: only these apps'
 complete -c brood -n '__fish_seen_subcommand_from stop' -a '(brood __complete apps 2>/dev/null)'
 complete -c brood -n __fish_use_subcommand -a shutdown -d 'stop an instance\'s apps and its master'

@@ -108,9 +108,7 @@ walk() {
 		scale) ctl scale web +1 ;;
 		start)
 			ctl stop web
-			send_clients
 			ctl start web
-			clients_get "$wanted"
 			;;
 		restart)
 			ctl restart web --no-wait

@@ -360,19 +360,17 @@ ends_by() {
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-@test "brood stop keeps drain_delay, too, and the sockets stay" {
+@test "brood stop keeps drain_delay, too, and then refuses clients" {
 	need python3
 	web 1 "drain_delay = 500ms"
 	retry_until 20 all_ready
 	began=$(uptime_cs)
 	ctl stop web
 	[ $(($(uptime_cs) - began)) -ge 45 ]
-	# The connection waits in the queue for the next worker.
-	get / > "$T/answer" 3>&- &
-	client=$!
+	run ! answers "$PORT"
+	[ "$(json_of '.apps[0].listeners' status)" = '[]' ]
 	ctl start web
-	wait "$client"
-	[ -s "$T/answer" ]
+	answers "$PORT"
 	stop_master
 }
 

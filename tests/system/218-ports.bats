@@ -53,14 +53,14 @@ is_held() {
 	run -28 curl -s -m 0.3 "http://127.0.0.1:$1/"
 }
 
-@test "a port stays open across a restart, a stop and a crash, and its clients wait" {
+@test "a port stays open across a restart, a drain and a crash, and its clients wait" {
 	local command client way
 	for command in "${ADAPTERS[@]}"; do
 		start_web "$command"
-		for way in restart start crash; do
+		for way in restart resume crash; do
 			rm loading
 			touch hold
-			[ "$way" != start ] || ctl stop web
+			[ "$way" != resume ] || ctl drain web
 			if [ "$way" = crash ]; then
 				ctl signal web KILL
 				retry_until 30 ready_is 0
@@ -143,7 +143,7 @@ is_free() {
 	python3 -IS -c 'import socket, sys; socket.socket().bind(("127.0.0.1", int(sys.argv[1])))' "$1"
 }
 
-@test "stop --close frees all ports, also across an upgrade, and start and rollback open them again" {
+@test "stop frees all ports, also across an upgrade, and start and rollback open them again" {
 	need python3
 	# An earlier test may have left a connection in TIME-WAIT.
 	until is_free "$SECOND" 2> /dev/null; do
@@ -153,10 +153,6 @@ is_free() {
 	echo "127.0.0.1:$MAIN 127.0.0.1:$SECOND" > ports
 	start_web "node app.js" "listen = 127.0.0.1:$MAIN"
 	run -0 ctl stop web
-	[[ $output == *"$MAIN"*"$SECOND"*"--close web"* ]]
-	is_held "$MAIN"
-
-	run -0 ctl stop --close web
 	[[ $output != *"$MAIN"* ]]
 	is_refused "$MAIN"
 	retry_until 30 is_free "$SECOND"
@@ -174,4 +170,52 @@ is_free() {
 	ctl stop --close web
 	is_refused "$MAIN"
 	is_refused "$SECOND"
+}
+
+@test "a stopped app's port stays closed through every reload, even while another program has it" {
+	need python3
+	write_conf <<- END
+		[app:web]
+		command = badworker
+		workers = 2
+		listen = 127.0.0.1:$MAIN
+		[app:off]
+		command = badworker
+		listen = 127.0.0.1:$SECOND
+		autostart = no
+	END
+	start_master_unready
+	retry_until 20 answers "$MAIN"
+	is_refused "$SECOND"
+	ctl stop web
+	ctl reload
+	is_refused "$MAIN"
+	is_refused "$SECOND"
+
+	spawn python3 -m http.server -b 127.0.0.1 "$MAIN" > /dev/null 2>&1
+	retry_until 20 answers "$MAIN"
+	sed -i 's/^workers = 2/workers = 3/' "$CONF"
+	ctl apply
+	ctl reload web
+	ctl scale web 4
+	ctl upgrade
+	run_failing ctl start web
+	kill "$SPAWNED"
+	retry_until 20 is_refused "$MAIN"
+
+	ctl start web off
+	answers "$MAIN"
+	answers "$SECOND"
+	ctl reload
+	answers "$MAIN"
+}
+
+@test "a failed deploy leaves a stopped app's port closed" {
+	printf '[app:web]\ncommand = badworker\nworkers = 1\nlisten = 127.0.0.1:%s\n' "$MAIN" | write_conf
+	start_master
+	ctl stop web
+	echo 'release = false' >> "$CONF"
+	run -1 ctl deploy
+	[ "$(json_of '.apps[0].state' status)" = resting ]
+	is_refused "$MAIN"
 }

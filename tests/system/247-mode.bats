@@ -138,8 +138,8 @@ is_replaced() {
 	brood deploy
 	add_entry 1
 	write_app 'mode = plain'
-	refused 78 'brood stop --close web' brood deploy
-	brood stop --close web
+	refused 78 'brood stop web' brood deploy
+	brood stop web
 	brood deploy
 	add_entry 2
 }

@@ -80,7 +80,6 @@ launch_save(const struct launch *la)
 	    "directory", fields_text(la->directory), "program", fields_text(la->program), "take",
 	    (int)la->context.take, "asked", asked, "port", (int)la->port, "sandbox",
 	    sandbox_save(la));
-	(void)json_object_set_new(o, "closes_on_stop", json_boolean(la->closes_on_stop));
 	(void)json_object_set_new(o, "intercepted", json_boolean(la->plan.intercepted));
 	(void)json_object_set_new(o, "extras", json_integer(la->extras));
 	(void)json_object_set_new(o, "response_window", response_window_save(&la->responses));
@@ -178,7 +177,6 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	release_unref(release);
 	if (r < 0)
 		return r;
-	(*ret)->closes_on_stop = json_is_true(json_object_get(o, "closes_on_stop"));
 	(*ret)->sandbox = json_incref(json_object_get(o, "sandbox"));
 	response_window_load(&(*ret)->responses, json_object_get(o, "response_window"));
 	if ((*ret)->port == 0)

@@ -286,15 +286,6 @@ ports_on_transition(struct loop *l, const struct action *a)
 	ports_review(l, a->app);
 }
 
-void
-ports_close_on_stop(struct loop *l, const char *app)
-{
-	struct launch *la;
-
-	LAUNCHES_FOREACH_OF (l->launches, app, la)
-		la->closes_on_stop = true;
-}
-
 /* A worker may have survived SIGKILL, or belong to a start that followed the stop at once. */
 static bool
 has_worker(const struct loop *l, const struct launch *la)
@@ -311,9 +302,6 @@ ports_on_stopped(struct loop *l, const char *app)
 	struct launch *la;
 
 	LAUNCHES_FOREACH_OF (l->launches, app, la) {
-		if (!la->closes_on_stop)
-			continue;
-		la->closes_on_stop = false;
 		if (!has_worker(l, la))
 			launch_close_listeners(l, la);
 		l->balancer->settle_dispatch(l);

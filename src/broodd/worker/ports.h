@@ -79,9 +79,8 @@ void ports_review(struct loop *l, const char *app);
 void ports_note_served(struct loop *l, worker_id worker);
 /* Call this for each ACTION_TRANSITION. */
 void ports_on_transition(struct loop *l, const struct action *a);
-/* Has all ports of the app closed, those of `listen` too, when ports_on_stopped() is next called. */
-void ports_close_on_stop(struct loop *l, const char *app);
-/* Call this when a stop of the app is complete, before the operator gets the answer. */
+/* Closes all ports of the app, including those of `listen`. Call this when a stop is complete, before the
+ * operator gets the answer. */
 void ports_on_stopped(struct loop *l, const char *app);
 void ports_done(struct loop *l);
 

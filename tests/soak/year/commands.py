@@ -255,11 +255,12 @@ class Commands:
         return self.roll_out_one("start", app)
 
     def do_pause(self, app: str, seconds: str) -> Right:
-        """Stops and starts an app. Its visitors must wait, and be served."""
+        """Stops and starts an app. Its visitors are refused meanwhile."""
         if app != "db" and not (self.state[app] and self.model.on_disk(app)):
             return {}
         self.avoid_bad_release()
         self.step.touched.add(app)
+        self.ledger.open(Excuse.STOPPED_APP, app)
         self.run("stop", app)
         if left := pids_of(app, self.model.processes()):
             self.ledger.complain("exit", f"stop exited 0, but {app} still has {left}")

@@ -14,7 +14,7 @@ CLI, MASTER = "man/brood.1", "man/broodd.8"
 class Excuse(enum.Enum):
     # Requests
     DEAD_WORKER = INTERNALS, "A worker that crashes or is killed loses the connections that it has accepted."
-    STOPPED_APP = CLI, "The ports stay open, so clients wait until you start the app again."
+    STOPPED_APP = CLI, "Stop an app's workers, and close its ports."
     REMOVED_APP = CLI, "brood starts new apps, reloads changed or failed ones, and stops removed ones."
     REBOOT = INTERNALS, "A shutdown or a reboot closes the ports."
     BAD_RELEASE_UNSTEERED = INTERNALS, "so a bad release serves some until brood rejects it."

@@ -145,9 +145,9 @@ class Visitors:
             return Excuse.REBOOT
         if not taker and self.ledger.overlapping(r.began, r.ended, r.app, Excuse.REMOVED_APP):
             return Excuse.REMOVED_APP
-        has_timed_out = re.match("Timeout|Blocking", r.error)
-        if has_timed_out and self.ledger.overlapping(r.began, r.ended, r.app, Excuse.STOPPED_APP):
+        if not taker and self.ledger.overlapping(r.began, r.ended, r.app, Excuse.STOPPED_APP):
             return Excuse.STOPPED_APP
+        has_timed_out = re.match("Timeout|Blocking", r.error)
         if re.match("ConnectionRefused|FileNotFound|Blocking", r.error):
             return None
         # A request that nobody has read may have been accepted by any worker that died meanwhile.
