@@ -51,6 +51,7 @@ struct backoff {
 	unsigned crash_run; /* consecutive crashes without a token */
 	unsigned boot_run; /* consecutive failed starts */
 	unsigned failed_run; /* the same, including crashes within min_uptime */
+	unsigned early_run; /* consecutive failures within start_period */
 	unsigned memory_run; /* consecutive workers that exceeded max_memory soon after starting */
 	bool is_waived; /* the slot keeps trying despite a reason to give up (giveup.h) */
 	bool ran_clean; /* the last worker was never ready, but met clean_exit_after */

@@ -9,9 +9,13 @@
 struct app;
 struct core;
 struct generation;
+struct worker;
 
 /* Runs the release command of g. The app must have no other one running. */
 void releasecommand_begin(struct app *a, struct generation *g);
+/* Runs the command again before the idle worker starts, if release_rerun calls for that. Returns true if
+ * the worker has to wait for such a run. */
+bool releasecommand_rerun_for(const struct worker *w);
 /* Stops the running release command, if any. With `now`, it is killed. */
 void releasecommand_end(struct app *a, bool now);
 /* EVENT_COMMAND_ENDED */

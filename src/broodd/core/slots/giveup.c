@@ -95,6 +95,7 @@ static void
 give_up(struct slot *s, const char *reason)
 {
 	slot_set_state(s, SLOT_FAILED, reason);
+	s->backoff.early_run = 0;
 	retry_on_gave_up(s);
 	if (schedule_is_set(s->generation))
 		note_slot(s, NOTE_SLOT_FAILED, true,
@@ -212,6 +213,12 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 		text_format(text, "%u attempts failed (restart_limit)" PHRASE_LAST "%s",
 		    conf->restart_limit, d->reason);
 		return conf->restart_limit > 0 && s->backoff.boot_run + 1 >= conf->restart_limit;
+	}
+	/* start_retries must not keep an app that has served from coming back after an outage. */
+	if (s->backoff.early_run > 0 && (conf->restart == RESTART_NEVER || !down_has_served(a))) {
+		text_format(text, "start_retries = %u is used up" PHRASE_LAST "%s",
+		    conf->start_retries, d->reason);
+		return s->backoff.early_run > conf->start_retries;
 	}
 	/* restart_limit counts only failed starts, and not crashes after the worker was ready. */
 	if (d->end.was_ready)

@@ -21,5 +21,7 @@ void restart_on_next_gone(struct slot *s, const struct death *d);
 bool restart_is_over(const struct slot *s, const struct death *d);
 /* Returns true if the key `restart` asks for another worker after this death. */
 bool restart_is_wanted(const struct conf_app *conf, const struct death *d);
+/* Returns true if the worker failed within start_period. */
+bool restart_is_early_failure(const struct conf_app *conf, const struct death *d);
 
 #endif
