@@ -86,7 +86,88 @@ END
 	brood shutdown --all
 }
 
-@test "a unit is refused if it would lose its root directory or its network limits" {
+has_started() {
+	[ -e starts ] && [ "$(wc -l < starts)" = "$1" ]
+}
+
+# A service that needs its ExecStartPre to remove a stale lock. That command waits for the file "held" to go.
+start_locking_service() {
+	echo 'mkdir lock || exit 1; echo $$ >> starts; exec sleep 1000' > serve.sh
+	echo 'echo $$ >> cleanups; while [ -e held ]; do sleep 0.05; done; [ ! -e broken ] && rm -rf lock' > clean.sh
+	printf '%s\n' '[Service]' "WorkingDirectory=$T" 'ExecStartPre=/bin/sh clean.sh' \
+		'ExecStart=/bin/sh serve.sh' Restart=always > store.service
+	brood import systemd ./store.service -o imported.conf
+	write_conf < imported.conf
+	start_master
+	retry_until 20 has_started 1
+}
+
+has_cleaned() {
+	[ "$(wc -l < cleanups)" -ge "$1" ]
+}
+
+@test "ExecStartPre runs again after a crash or a stop, and the service waits for it to succeed" {
+	start_locking_service
+	kill -KILL "$(tail -n 1 starts)"
+	retry_until 20 has_started 2
+	ctl stop store
+	ctl start store
+	has_started 3
+	[ "$(wc -l < cleanups)" = 3 ]
+	touch broken
+	rmdir lock
+	kill -KILL "$(tail -n 1 starts)"
+	retry_until 20 has_cleaned 5
+	has_started 3
+	rm broken
+	retry_until 20 has_started 4
+	stop_master
+}
+
+@test "a stop ends an ExecStartPre that is running again" {
+	start_locking_service
+	touch held
+	kill -KILL "$(tail -n 1 starts)"
+	retry_until 20 has_cleaned 2
+	ctl stop store
+	ended "$(tail -n 1 cleanups)"
+	has_started 1
+	stop_master
+}
+
+@test "release_rerun leaves the command alone while another worker runs" {
+	write_conf <<- END
+		[app:store]
+		command = sh -c 'echo \$\$\$\$ >> starts; exec sleep 1000'
+		directory = $T
+		workers = 2
+		release = sh -c 'echo >> cleanups'
+		release_rerun = yes
+	END
+	start_master
+	retry_until 20 has_started 2
+	kill -KILL "$(tail -n 1 starts)"
+	retry_until 20 has_started 3
+	[ "$(wc -l < cleanups)" = 1 ]
+	stop_master
+}
+
+@test "an EnvironmentFile overrides Environment, also in the command and after the import" {
+	touch shop.env
+	printf '%s\n' '[Service]' "WorkingDirectory=$T" 'Environment=MODE=test OTHER=kept' \
+		"EnvironmentFile=$T/shop.env" 'ExecStart=/bin/sh shop.sh ${MODE} $LATER' > shop.service
+	echo 'echo "$MODE $OTHER $*" > seen; exec sleep 1000' > shop.sh
+	brood import systemd ./shop.service -o imported.conf
+	write_conf < imported.conf
+	start_master
+	retry_until 20 grep -sx 'test kept test' seen
+	printf 'MODE=live\nLATER=-v\n' > shop.env
+	ctl reload
+	retry_until 20 grep -x 'live kept live -v' seen
+	stop_master
+}
+
+@test "the import never drops a root directory, or opens a port to more networks" {
 	for line in RootDirectory=/srv/jail PrivateNetwork=yes IPAddressDeny=any; do
 		printf '[Service]\nExecStart=/bin/true\n%s\n' "$line" > a.service
 		run -78 brood import systemd ./a.service -o a.conf
@@ -94,6 +175,5 @@ END
 	done
 	sed -i '$d' a.service
 	printf '[Socket]\nListenStream=8000\nBindToDevice=lo\n' > a.socket
-	run -78 brood import systemd ./a.service
-	[[ $output == *"a.socket:3: brood cannot enforce BindToDevice="* ]]
+	brood import systemd ./a.service | grep -Fx 'listen = 127.0.0.1:8000'
 }

@@ -49,7 +49,7 @@ END
 	[ "$(brood import supervisord s.conf | sed -n 's/^\[app:\(.\)]/\1/p' | xargs)" = "a b c d e f" ]
 }
 
-@test "the import names the unset variables that an ecosystem file read" {
+@test "the import keeps the fallback of an unset variable open, or else names the variable" {
 	need node
 	mkdir -p node_modules/library
 	echo 'process.env.LIBRARY_DEBUG' > node_modules/library/index.js
@@ -63,7 +63,9 @@ module.exports = {apps: [{script: 'server.js',
   env: {KEY: process.env.SHOP_KEY || 'change-me', DB: require('./settings').db}}]};
 END
 	SHOP_SET=1 run -0 brood import --timeout 5m ecosystem.config.js -o brood.conf
-	[[ $output == *": SHOP_MODE, SHOP_KEY, SHOP_DB"[!,]* ]]
+	[[ $output == *": SHOP_MODE, SHOP_DB"[!,]* ]]
+	SHOP_KEY=real brood config --secrets -c brood.conf | grep -x 'KEY = real'
+	brood config --secrets -c brood.conf | grep -x 'KEY = change-me'
 }
 
 @test "brood run prints what a PM2 app sends to /dev/null, as pm2-runtime does" {
@@ -125,6 +127,13 @@ has_lines() {
 	for pid in $(< detached); do
 		run ! ended "$pid"
 	done
+}
+
+@test "max_restarts limits the starts of an app that has never served" {
+	echo 'echo >> starts; exit 1' > job.sh
+	start_pm2_script 'max_restarts: 3, min_uptime: "1m"'
+	log_has 'gave up: start_retries = 2'
+	has_lines starts 3
 }
 
 @test "out_file is written beside log_file, as JSON if log_type says so" {

@@ -274,6 +274,19 @@ plans() {
 	workers_are worker=0 queue=1
 }
 
+@test "a program that fails before startsecs runs as often as startretries allows" {
+	program job 'command=sh -c "echo >> job; exit 1"' autorestart=false startsecs=3600 startretries=2
+	program once 'command=sh -c "echo >> once; exit 1"' autorestart=true startsecs=3600 startretries=0
+	program late 'command=sh -c "rm down && exit 1; touch up"' autorestart=false startsecs=3600
+	program other
+	touch down
+	spawn sh -c 'exec brood run "$0" > said 2>&1' "$F"
+	retry_until 30 test -e up
+	retry_until 30 grep -q 'job.0.*gave up: start_retries = 2' said
+	retry_until 30 grep -q 'once.0.*gave up: start_retries = 0' said
+	[ "$(wc -l < job) $(wc -l < once)" = "3 1" ]
+}
+
 @test "a program's log file has bare lines, unless it asks for a prefix" {
 	local talk='command=sh -c "echo hello; exec sleep 1000"'
 

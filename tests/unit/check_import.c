@@ -941,6 +941,36 @@ START_TEST(variables_of_the_shell_are_not_written_down)
 }
 END_TEST
 
+static const struct {
+	const char *source, *env, *wanted;
+} pm2_fallbacks[] = {
+    {"{KEY: process.env.KEY || 'x'}", "KEY: 'x'", "KEY ?= ${KEY:-x}\nnotes 0"},
+    {"{'A' : process.env.KEY??80, B: 80}", "A: 80, B: 80", "A = ${KEY:-80}\nB = 80\nnotes 0"},
+    {"const k = process.env.KEY || \"a b\"\n{A: k}", "A: 'a b'", "A = ${KEY:-a b}\nnotes 0"},
+    {"{A: process.env.KEY || ''}", "A: ''", "A = ${KEY:-}\nnotes 0"},
+    {"{A: process.env.KEY || 'x'}, {A: 'y'}", "A: 'y'", "A = y\nnote process.env"},
+    {"{A: process.env.KEY || 'x' + y}", "A: 'x'", "A = x\nnote process.env"},
+    {"{A: process.env.KEY || 'a}'}", "A: 'a}'", "A = a}\nnote process.env"},
+    {"{A: process.env.KEYS || 'x'}", "A: 'x'", "A = x\nnote process.env"},
+    {"{A: process.env.KEY || 'x', cwd: process.env.KEY}", "A: 'x'",
+        "A = ${KEY:-x}\nnote process.env"},
+};
+
+START_TEST(the_fallback_of_an_unset_variable_stays_a_fallback)
+{
+	struct str text = {0};
+
+	script = pm2_fallbacks[_i].source;
+	loaded = json_pack("{s:[s]}", "unset", "KEY");
+	str_addf(&text, "{script: 'x.js', env: {%s}}", pm2_fallbacks[_i].env);
+	expect("pm2", text.data, NULL, pm2_fallbacks[_i].wanted);
+	str_free(&text);
+	json_decref(loaded);
+	loaded = NULL;
+	script = NULL;
+}
+END_TEST
+
 #define DOTENV "dotenv = /srv/app/.env\n"
 
 static const struct {
@@ -1655,6 +1685,8 @@ add_formats(Suite *s)
 	LOOP(tc, each_line_of_a_crontab_is_a_job_or_a_note, crontabs);
 	LOOP(tc, each_key_of_pm2_has_its_place, pm2_apps);
 	tcase_add_test(tc, variables_of_the_shell_are_not_written_down);
+	tcase_add_loop_test(tc, the_fallback_of_an_unset_variable_stays_a_fallback, 0,
+	    sizeof(pm2_fallbacks) / sizeof(pm2_fallbacks[0]));
 	LOOP(tc, secrets_stay_references, pm2_references);
 	tcase_add_test(tc, ecosystem_files_have_several_shapes);
 	tcase_add_test(tc, what_is_no_ecosystem_file_is_refused);

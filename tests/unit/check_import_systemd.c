@@ -248,7 +248,10 @@ static const struct {
     {"EnvironmentFile=/etc/shop\nExecStart=/usr/bin/node x.js ${PORT}", "take = node"},
     {"EnvironmentFile=/etc/shop\nExecStart=/bin/sh -c 'exec x ${PORT} $OPTS'",
         "command = /bin/sh -c \"exec x $${PORT} $OPTS\""},
-    {"EnvironmentFile=/etc/shop\nEnvironment=PORT=1 B=2\nExecStart=/bin/x", "!PORT = 1\nB = 2"},
+    {"EnvironmentFile=/etc/shop\nEnvironment=PORT=1 B=2\nExecStart=/bin/x", "PORT ?= 1\nB ?= 2"},
+    {"EnvironmentFile=/etc/shop\nEnvironment=B=2\nExecStart=/bin/x ${B} $LATER",
+        "command = sh -c \"exec /bin/x \\\"$${B}\\\" $LATER\"\n!note ExecStart"},
+    {"EnvironmentFile=/etc/odd\nEnvironment=A=1\nExecStart=/bin/x", "A = b c"},
     {"EnvironmentFile=/etc/comments\nExecStart=/bin/x", "dotenv = /etc/comments"},
     {"EnvironmentFile=/etc/odd\nExecStart=/bin/x",
         "!env_file = /etc/odd\nA = b c\nnote EnvironmentFile"},
@@ -296,7 +299,7 @@ static const struct {
     {"ExecStart=/bin/x\nRestart=always\nExecReload=/bin/kill -HUP $MAINPID", "notes 0"},
     {"ExecStart=/bin/x\nExecReload=/bin/x reload", "note ExecReload"},
 
-    {"ExecStartPre=/bin/a\nExecStart=/bin/x\nRestart=always", "note ExecStartPre"},
+    {"ExecStartPre=/bin/a\nExecStart=/bin/x\nRestart=always", "release_rerun = yes\nnotes 0"},
     {"Type=oneshot\nExecStart=/bin/a\nExecStartPost=/bin/b",
         "command = sh -c \"/bin/a && exec /bin/b\"\nnotes 0"},
 

@@ -55,6 +55,7 @@ struct pm2 {
 	const json_t *chosen_env; /* the member env_NAME that --env names, or NULL */
 	const struct pm2_outside *outside;
 	size_t outside_len;
+	struct words *fallbacks; /* of the whole file: a variable's name for each fallback that was kept */
 	const char *dotenv; /* the .env file that brood loads for the app, or NULL */
 	struct str exports; /* shell commands that derive variables from that file's */
 };
@@ -107,12 +108,21 @@ void pm2_choose_environment(struct pm2 *p);
 /* Returns the value that the ecosystem file gives a variable in the end, or NULL. */
 const json_t *pm2_get_variable(const struct pm2 *p, const char *name);
 
+/* pm2_fallback.c */
+/* Writes the variable `key` as ${NAME:-value} if the file has `process.env.NAME || value` for it, and NAME was
+ * unset. Returns false if it wrote nothing. */
+bool pm2_add_fallback(struct pm2 *p, const struct about *at, const char *key, const char *value);
+/* Returns true if that has been done for every use of the variable. */
+bool pm2_has_kept_fallbacks(const struct pm2 *p, const char *name);
+
 /* pm2_refer.c */
+/* Returns true if a shell and brood.conf can refer to the name. */
+bool pm2_is_variable_name(const char *name);
 /* Returns the variables that the ecosystem file may have used, for pm2_free_outside(). */
 struct pm2_outside *pm2_find_outside(struct import *im, size_t *ret_len);
 void pm2_free_outside(struct pm2_outside *outside, size_t len);
-/* Names the unset variables that the file read: its fallbacks for them are now fixed values. */
-void pm2_note_unset(struct import *im);
+/* Names the unset variables that the file read, and whose fallbacks are now fixed values. */
+void pm2_note_unset(const struct pm2 *p);
 /* Returns true if a string, or one in an array, contains a secret. */
 bool pm2_has_secret(const struct pm2 *p, const json_t *v);
 /* Chooses p->dotenv and writes the key. Call it before the functions below. */

@@ -31,8 +31,8 @@ is_word_char(char c)
 	return c != '\0' && strchr(WORD_CHARS, c);
 }
 
-static bool
-is_variable_name(const char *name)
+bool
+pm2_is_variable_name(const char *name)
 {
 	return *name && !(*name >= '0' && *name <= '9') && name[strspn(name, WORD_CHARS)] == '\0';
 }
@@ -66,7 +66,7 @@ static void
 add_outside(struct search *s, const char *name, const char *value, const char *file)
 {
 	struct pm2_outside o = {mem_strdup(name), mem_strdup(value), file,
-	    is_variable_name(name) && strlen(value) >= SECRET_MIN && !strstr(s->im->source, value)};
+	    pm2_is_variable_name(name) && strlen(value) >= SECRET_MIN && !strstr(s->im->source, value)};
 
 	if (o.name && o.value && ARRAY_RESIZE(s->items, s->len + 1) == 0) {
 		s->items[s->len++] = o;
@@ -156,8 +156,9 @@ pm2_free_outside(struct pm2_outside *outside, size_t len)
 }
 
 void
-pm2_note_unset(struct import *im)
+pm2_note_unset(const struct pm2 *p)
 {
+	struct import *im = p->im;
 	const json_t *unset = json_object_get(im->loaded, "unset");
 	struct about at = {.key = "process.env"};
 	struct str names = {0};
@@ -166,8 +167,10 @@ pm2_note_unset(struct import *im)
 		const char *name = json_string_value(json_array_get(unset, i));
 		const char *assigned = name ? get_assigned(im, name) : NULL;
 
+		if (name && pm2_has_kept_fallbacks(p, name))
+			continue;
 		/* A value that the file then loaded from elsewhere is not a fallback. */
-		if (name && is_variable_name(name) && (!assigned || has_word(im->source, assigned)))
+		if (name && pm2_is_variable_name(name) && (!assigned || has_word(im->source, assigned)))
 			str_addf(&names, "%s%s", names.len > 0 ? ", " : "", name);
 	}
 	if (names.len > 0)
@@ -399,7 +402,7 @@ pass_on(struct pm2 *p, const struct about *at, const char *name)
 	bool is_overridden = get_from_dotenv(p, name);
 	struct str text = {0};
 
-	if (!is_variable_name(name) || (!is_overridden && !pm2_is_true(pm2_get(p, "filter_env"))))
+	if (!pm2_is_variable_name(name) || (!is_overridden && !pm2_is_true(pm2_get(p, "filter_env"))))
 		return;
 	draft_add_variable(&text, name, is_overridden ? NULL : "");
 	p->im->draft.failed |= str_failed(&text);
@@ -414,6 +417,8 @@ pm2_add_variable(struct pm2 *p, const struct about *at, const char *name, const 
 	bool is_literal = !source || (has_word(source, name) && has_word(source, value));
 	struct referring r;
 
+	if (pm2_add_fallback(p, at, name, value))
+		return false;
 	/* pass_on() would refer to the master's environment, which may be that of an earlier shell. */
 	if (p->im->is_direct && pm2_is_true(pm2_get(p, "filter_env")))
 		is_literal = true;
@@ -424,7 +429,7 @@ pm2_add_variable(struct pm2 *p, const struct about *at, const char *name, const 
 		return true;
 	}
 	refer(p, value, &r);
-	if (r.needs_shell && is_variable_name(name))
+	if (r.needs_shell && pm2_is_variable_name(name))
 		str_addf(&p->exports, " %s=%s", name, str_text(&r.word));
 	else
 		draft_env(&p->im->draft, at, name, str_text(&r.plain));

@@ -114,8 +114,10 @@ add_start(struct sd *s, bool is_job)
 {
 	const struct unit_line *timeout = get_timeout(s, "TimeoutStartSec");
 
-	if (draft_has_key(s->at.app, "release"))
+	if (draft_has_key(s->at.app, "release")) {
+		KEY(s, "systemd runs it before every start, also after a crash", "release_rerun", "yes");
 		(void)add_multiple(s, timeout, s->steps, "release_timeout", 7 * DAY_MS);
+	}
 	if (!is_job)
 		add_ready(s, timeout);
 	else if (s->remains && !add_multiple(s, timeout, s->steps, "ready_timeout", DAY_MS))
@@ -312,11 +314,6 @@ note_differences(struct sd *s, bool is_job, bool restarts)
 	if (pre && restarts && !s->clears && s->as_root.len > 0)
 		NOTE(s, pre, "to run it again, restart the app whose name ends in -prepare",
 		    "runs as root once, before the first start, but not after a crash or for a reload");
-	else if (pre && restarts && !s->clears && !is_job)
-		NOTE(s, pre,
-		    "if it must run before every start, add it to the command: sh -c 'PRE && exec "
-		    "PROGRAM'",
-		    "runs before the first start and before each reload, but not after a crash");
 	if (success && is_job)
 		NOTE(s, success,
 		    "wrap the command: sh -c 'JOB || [ $? = CODE ]', with the listed CODE",

@@ -17,6 +17,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "lib/conf/confparts.h"
 
 bool
@@ -360,33 +361,52 @@ is_twice(const struct load *l, const struct raw_entry *entry)
 	return false;
 }
 
-void
-env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *entry)
+/* With is_default, the entry keeps a value that the variable already has. */
+static void
+take_variable(struct load *l, struct conf_app *app, const struct raw_entry *entry, const char *name,
+    bool is_default)
 {
 	struct str value = {0};
 	int r;
 
 	/* In a line such as "TOKEN: c2VjcmV0==", the key contains the value, so it is not quoted. */
-	if (!env_name_is_valid(entry->key)) {
+	if (!env_name_is_valid(name)) {
 		load_error(l, &entry->at,
 		    "the text before \"=\" is not a valid variable name; expected NAME = VALUE");
 		return;
 	}
 	if (is_twice(l, entry)) {
-		load_error(l, &entry->at, "%s is set twice; remove one", entry->key);
+		load_error(l, &entry->at, "%s is set twice; remove one", name);
 		return;
 	}
 	/* This is the only variable that messages quote. */
-	if (strcmp(entry->key, "PATH") == 0)
+	if (strcmp(name, "PATH") == 0)
 		hide_variables(l, entry->value);
 	r = take_value(l, entry, &value);
-	if (r == 0)
-		r = env_set(app, entry->key, str_text(&value));
+	if (r == 0 && !(is_default && env_get(app, name)))
+		r = env_set(app, name, str_text(&value));
 	if (r == -E2BIG)
-		load_error(l, &entry->at, "%s: more than %d variables", entry->key, ENV_MAX);
+		load_error(l, &entry->at, "%s: more than %d variables", name, ENV_MAX);
 	if (r == -ENOMEM)
 		l->no_memory = true;
 	str_free(&value);
+}
+
+/* The reader splits "NAME ?= VALUE" at the equals sign, so the key ends in a blank and "?". */
+void
+env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *entry)
+{
+	bool is_default = word_ends(entry->key, " ?") || word_ends(entry->key, "\t?");
+	const char *end = strchr(entry->key, '\0');
+	char *name;
+
+	if (is_default)
+		end = blank_trim(entry->key, end - 1);
+	name = mem_strndup(entry->key, (size_t)(end - entry->key));
+	if (name)
+		take_variable(l, app, entry, name, is_default);
+	l->no_memory |= !name;
+	mem_free(name);
 }
 
 /* Whether value can stand as it is after "NAME = ". */
