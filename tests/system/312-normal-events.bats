@@ -134,7 +134,7 @@ has_event() {
 		'stop_group = no' 'no_new_privs = yes' '[app:job]' 'command = sleep 1000' 'schedule = @yearly'
 	start_master
 	ctl run-now --no-wait job
-	ctl ls | grep -E '^job +running '
+	retry_until 20 eval "ctl ls | grep -E '^job +running '"
 	ctl describe a | grep 'no_new_privs .*sudo'
 	run -0 ctl stop a
 	[[ $output == *"left 1 process running"* ]]
