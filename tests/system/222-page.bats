@@ -79,6 +79,9 @@ command = node $TESTS_DIR/system/programs/hang/app.js
 workers = 1
 listen = 127.0.0.1:$WEB
 stop_timeout = 200ms
+# This gives the crashed worker last words.
+[env:web]
+NODE_DEBUG = net
 [app:bot]
 command = sleep 1000
 workers = 1
@@ -103,6 +106,8 @@ END
 	[ "$(seen '[.views[] | select(.fits and (.axes | unique | length == 1))] | length')" = 2 ]
 	for view in 0 1; do
 		[[ $(seen ".views[$view].text") == *"web needs attention."*"web.0 stalled: blocked in spin"*Slot*"Recent crashes"* ]]
+		[[ $(seen ".views[$view].text") == *"last output, run: brood why web"* ]]
+		[[ $(seen ".views[$view].text") != *"NET "* ]]
 	done
 }
 
