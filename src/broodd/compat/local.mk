@@ -25,3 +25,9 @@ node-metrics.cjs: src/broodd/compat/metrics.cjs
 	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/metrics.cjs $@
 EXTRA_DIST += src/broodd/compat/metrics.cjs
 CLEANFILES += node-metrics.cjs
+
+nodist_nodepreload_DATA += node-threads.cjs
+node-threads.cjs: src/broodd/compat/threads.cjs
+	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/threads.cjs $@
+EXTRA_DIST += src/broodd/compat/threads.cjs
+CLEANFILES += node-threads.cjs
