@@ -53,7 +53,7 @@ WORKER = {
     "uptime_ms": COUNT, "speaks": BOOL, "leader": BOOL, "status": TEXT, "beat": maybe(BEAT),
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
-    "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL,
+    "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL, "server_gone?": BOOL,
     "skipped_runs?": COUNT, "timeout_ms?": COUNT, "primary_skipped?": BOOL,
     "lost_message?": {"age_ms": COUNT, "text": TEXT},
     # of brood status; the protocol has neither

@@ -192,10 +192,10 @@ traffic() {
 	app_is .ready 2
 }
 
-@test "a reload to a release that answers 5xx succeeds with a warning" {
+@test "a reload in place to a release that answers 503 succeeds with a warning" {
 	web "min_uptime = 2s"
 	traffic
-	echo 500 > "$T/status"
+	echo 503 > "$T/status"
 	run -0 ctl reload web
 	[[ $output == *"warning: "*" were 5xx"*"brood rollback web"* ]]
 	ctl events --json | grep -q '"errors_rose"'
@@ -204,7 +204,7 @@ traffic() {
 @test "after a deploy of several apps, the warning about 5xx advises rolling back all of them" {
 	web "min_uptime = 2s" "[app:jobs]" "command = sleep 1000" "workers = 1" "listen = none" "ready = delay:100ms"
 	traffic
-	echo 500 > "$T/status"
+	echo 503 > "$T/status"
 	run -0 ctl deploy
 	[[ $output == *"warning: "*" were 5xx"*"\`brood rollback\`"* ]]
 }

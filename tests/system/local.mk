@@ -105,6 +105,7 @@ long_system_tests = \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
 	tests/system/304-verdicts.bats \
+	tests/system/266-refusals.bats \
 	tests/system/306-outages.bats \
 	tests/system/307-draining-workers.bats \
 	tests/system/057-tutorial.bats \

@@ -118,9 +118,10 @@ static const struct {
     {500, 0, 30, false, true},
     {0, 0, 0, false, true},
     {429, 200, 0, false, true},
-    {502, 200, 0, false, true},
-    {503, 200, 0, false, true},
-    {504, 200, 0, false, true},
+    {502, 200, 0, false, false},
+    {503, 200, 0, false, false},
+    {504, 200, 0, false, false},
+    {503, 503, 0, false, true},
 };
 
 START_TEST(a_probe_refuses_only_what_the_old_worker_passes)
@@ -130,6 +131,8 @@ START_TEST(a_probe_refuses_only_what_the_old_worker_passes)
 	    keep_responding(verdicts[_i].status, verdicts[_i].old_status), verdicts[_i].seconds);
 	ck_assert_int_eq(has_note(NOTE_CHECK_DOUBTFUL), verdicts[_i].warns);
 	assert_verdict(verdicts[_i].is_refused);
+	ck_assert_int_eq(worker(OLD)->app->rollout.trouble.sign == TROUBLE_PROBE,
+	    verdicts[_i].status > 500 && !verdicts[_i].warns);
 }
 END_TEST
 
@@ -169,7 +172,7 @@ START_TEST(a_refused_worker_is_retried_only_if_another_has_passed)
 		spawned(id);
 		listens(id, "tcp:*:80");
 		if (id == 3)
-			report(id, PROBE_HTTP, has_passed ? 200 : 503);
+			report(id, PROBE_HTTP, has_passed ? 200 : 429);
 	}
 	for (unsigned seconds = 0; worker(4)->state == WORKER_STARTING; seconds++) {
 		enum probe_kind kind = worker(4)->probe_kind;
@@ -230,24 +233,21 @@ START_TEST(a_worker_that_no_check_reaches_draws_a_warning)
 }
 END_TEST
 
-/* Bit 0: the old worker fails too. Bit 1: the check is lenient because of its socket. */
 START_TEST(a_lenient_readiness_check_refuses_what_a_probe_would)
 {
-	bool is_outage = _i & 1, is_unix = _i & 2;
+	bool is_outage = _i;
 
 	conf.ready = READY_HTTP;
 	conf.ready_path = conf.probe_path;
-	conf.ready_assumed = !is_unix;
+	conf.ready_assumed = true;
 	conf.ready_timeout_ms = 3000;
-	roll_out(is_unix ? 0 : STEERED, is_unix ? "unix:/web.sock" : "tcp:*:80");
-	ck_assert_uint_eq(keep_responding(500, is_outage ? 500 : 200), is_outage ? 3
-	                                                               : is_unix ? 30
-	                                                                         : 60);
+	roll_out(STEERED, "tcp:*:80");
+	ck_assert_uint_eq(keep_responding(500, is_outage ? 500 : 200), is_outage ? 3 : 60);
 	assert_verdict(!is_outage);
 }
 END_TEST
 
-START_TEST(a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check)
+START_TEST(a_node_app_on_the_unix_socket_of_listen_must_pass_its_check)
 {
 	struct core_target t = target(0, 1);
 
@@ -262,8 +262,7 @@ START_TEST(a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check)
 	report(OLD, PROBE_HTTP, 404);
 	for (int i = 0; i < 70 && worker(OLD)->state == WORKER_STARTING; i++)
 		later(SEC);
-	ck_assert(has_note(NOTE_CHECK_DOUBTFUL));
-	ck_assert_int_eq(worker(OLD)->state, WORKER_READY);
+	ck_assert_int_eq(worker(OLD)->cause, CAUSE_READY_TIMEOUT);
 }
 END_TEST
 
@@ -281,7 +280,7 @@ START_TEST(a_second_address_draws_one_warning)
 END_TEST
 
 /* Bit 0: the old worker fails too. Bit 1: brood had to guess the UNIX socket. */
-START_TEST(a_lenient_readiness_check_compares_a_503)
+START_TEST(a_readiness_check_is_strict_on_every_shared_socket)
 {
 	bool is_outage = _i & 1, is_unix = _i & 2;
 
@@ -291,7 +290,7 @@ START_TEST(a_lenient_readiness_check_compares_a_503)
 	if (!is_unix)
 		listens(NEW, "tcp:[::]:80");
 	(void)keep_responding(503, is_outage ? 503 : 200);
-	assert_verdict(!is_outage && !is_unix);
+	assert_verdict(true);
 }
 END_TEST
 
@@ -502,8 +501,8 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, the_old_worker_is_asked_again, 0, 2);
 	tcase_add_test(tc, a_failure_from_before_a_slow_comparison_refuses_nobody);
 	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
-	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 4);
-	tcase_add_test(tc, a_node_app_on_the_unix_socket_of_listen_starts_despite_its_check);
+	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 2);
+	tcase_add_test(tc, a_node_app_on_the_unix_socket_of_listen_must_pass_its_check);
 	tcase_add_test(tc, a_second_address_draws_one_warning);
 	tcase_add_test(tc, a_check_counts_for_its_acceptor_once_per_interval);
 	tcase_add_test(tc, a_server_that_never_spoke_http_is_rarely_checked);
@@ -514,7 +513,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_worker_is_checked_while_its_replacement_for_a_limit_starts);
 	tcase_add_test(tc, a_failing_check_is_shown_until_one_passes);
 	tcase_add_test(tc, an_unknown_result_of_the_old_worker_excuses_nobody);
-	tcase_add_loop_test(tc, a_lenient_readiness_check_compares_a_503, 0, 4);
+	tcase_add_loop_test(tc, a_readiness_check_is_strict_on_every_shared_socket, 0, 4);
 	tcase_add_loop_test(tc, a_rejected_check_counts_only_if_the_release_has_passed_it, 0,
 	    sizeof(first_results) / sizeof(*first_results));
 	tcase_add_test(tc, failures_are_only_shown_until_a_check_has_passed);

@@ -174,20 +174,20 @@ END_TEST
 
 static const struct {
 	struct responses old, old_meanwhile, new;
-	bool warns;
+	bool waits, warns;
 } reloads[] = {
-    {{100, 0}, {5, 0}, {18, 18}, true}, /* a second of visitors */
-    {{100, 10}, {8, 1}, {18, 17}, true}, /* one page has always failed */
-    {{100, 0}, {5, 0}, {3, 3}, true}, /* just enough */
-    {{100, 0}, {5, 0}, {2, 2}, false}, /* too few errors */
-    {{100, 0}, {5, 0}, {18, 9}, false}, /* not most */
-    {{24, 12}, {0, 0}, {5, 5}, false}, /* chance */
-    {{100, 90}, {0, 0}, {100, 100}, false}, /* the old version was failing, too */
-    {{100, 0}, {6, 2}, {5, 5}, false}, /* an outage has begun */
-    {{0, 0}, {0, 0}, {18, 18}, false}, /* nothing to compare with */
+    {{100, 0}, {5, 0}, {18, 18}, true, true}, /* a second of visitors */
+    {{100, 10}, {8, 1}, {18, 17}, true, true}, /* one page has always failed */
+    {{100, 0}, {5, 0}, {3, 3}, true, true}, /* just enough */
+    {{100, 0}, {5, 0}, {2, 2}, true, false}, /* too few errors for a warning */
+    {{100, 0}, {5, 0}, {18, 9}, false, false}, /* not most */
+    {{24, 12}, {0, 0}, {5, 5}, false, false}, /* chance */
+    {{100, 90}, {0, 0}, {100, 100}, false, false}, /* the old version was failing, too */
+    {{100, 0}, {6, 2}, {5, 5}, false, false}, /* an outage has begun */
+    {{0, 0}, {0, 0}, {18, 18}, false, false}, /* nothing to compare with */
 };
 
-START_TEST(a_plain_reload_warns_if_most_responses_are_errors)
+START_TEST(a_plain_reload_waits_if_most_responses_are_errors)
 {
 	answers(1, reloads[_i].old.all, reloads[_i].old.errors);
 	configure(1, 0);
@@ -195,6 +195,10 @@ START_TEST(a_plain_reload_warns_if_most_responses_are_errors)
 	answers(2, reloads[_i].old_meanwhile.all, reloads[_i].old_meanwhile.errors);
 	answers(3, reloads[_i].new.all, reloads[_i].new.errors);
 	comes_up(4);
+	ck_assert_int_eq(rollout()->trouble.sign == TROUBLE_ERRORS, reloads[_i].waits);
+	/* Without more errors, the evidence is only enough for a warning. */
+	for (int i = 0; i < ERRORRATE_LAPSE_MS / 1000 && rollout()->state == ROLLOUT_FORWARD; i++)
+		later(SEC);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
 	ck_assert_int_eq(has_note(NOTE_ERRORS_ROSE), reloads[_i].warns);
 }
@@ -262,7 +266,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, an_outage_that_began_before_the_release_fails_no_probation);
 	tcase_add_loop_test(tc, a_hold_goes_on_until_a_suspicion_is_settled, 0, 2);
 	tcase_add_test(tc, a_plain_reload_is_not_judged);
-	tcase_add_loop_test(tc, a_plain_reload_warns_if_most_responses_are_errors, 0,
+	tcase_add_loop_test(tc, a_plain_reload_waits_if_most_responses_are_errors, 0,
 	    sizeof(reloads) / sizeof(*reloads));
 	tcase_add_test(tc, errors_before_readiness_do_not_count);
 	tcase_add_test(tc, counters_that_fall_are_not_errors);

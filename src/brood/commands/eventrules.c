@@ -133,6 +133,7 @@ static const struct event_rule rules[] = {
     {"release_done", .role = ROLE_IN_SUMMARY, .is_timed = true, .reword = word_release_command},
     {"resumed", .role = ROLE_IN_SUMMARY},
     {"rollout_held", .role = ROLE_IN_SUMMARY},
+    {"server_gone", .role = ROLE_IN_SUMMARY},
     {"worker_parked", .role = ROLE_IN_SUMMARY},
     {"worker_ready", .role = ROLE_IN_SUMMARY, .reword = word_briefly},
 
@@ -167,6 +168,7 @@ static const struct event_rule rules[] = {
     {"slot_failed", .role = ROLE_NEWS, .is_failure = true},
     {"stalled", .role = ROLE_NEWS, .is_ambiguous = true},
     {"steering_unavailable", .role = ROLE_NEWS, .reword = word_shared_socket},
+    {"trouble_pending", .role = ROLE_NEWS},
 };
 
 /* An unknown code goes by the event's name. An unknown name is news, so that no new warning gets lost. */

@@ -28,6 +28,9 @@ void leases_settle(struct loop *l, worker_id worker);
 void leases_release_closed(struct loop *l, worker_id worker, const struct bind_address *bound);
 /* Does the same for all ports of all workers. */
 void leases_review(struct loop *l);
+/* Tells the core about a rollout's workers that live on without their server. Other workers are checked after
+ * a listen() and at a stall. */
+void leases_watch_servers(struct loop *l);
 /* Returns true if a connection from p to the UNIX socket with that inode number (its low 32 bits) should be
  * refused, because p may be checking for another server before it binds the path. False if the socket is
  * unknown. */

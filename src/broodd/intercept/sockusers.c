@@ -18,6 +18,8 @@
 
 struct search {
 	ino_t inode;
+	bool keeps_number; /* only the descriptor `wanted` counts */
+	int wanted;
 	unsigned entries;
 	pid_t pid;
 	int number;
@@ -61,7 +63,8 @@ search_process(struct search *s, pid_t pid)
 		         (strcmp(link, "anon_inode:[io_uring]") == 0 && !is_idle_ring(pid, fd)))
 			r = -E2BIG;
 		else
-			r = s->inode != 0 && procfs_socket_inode(link) == s->inode;
+			r = s->inode != 0 && procfs_socket_inode(link) == s->inode &&
+			    (!s->keeps_number || fd == s->wanted);
 		s->pid = pid;
 		s->number = fd;
 	}
@@ -105,9 +108,10 @@ search_all(struct loop *l, struct search *s, pid_t worker)
 }
 
 int
-sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number)
+sockusers_find(
+    struct loop *l, pid_t worker, ino_t inode, bool keeps_number, pid_t *pid, int *number)
 {
-	struct search s = {.inode = inode};
+	struct search s = {.inode = inode, .keeps_number = keeps_number, .wanted = *number};
 	int r = 0;
 
 	if (progsock_inode(*pid, *number) == inode)

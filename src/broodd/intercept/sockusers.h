@@ -4,14 +4,17 @@
 #ifndef BROOD_PROCESS_SOCKUSERS_H
 #define BROOD_PROCESS_SOCKUSERS_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 struct loop;
 
 /* Searches the worker, its descendants and all daemonized descendants of workers for the socket with
  * that inode, starting at descriptor *number of process *pid. Returns 1 and updates both if it is
- * found, 0 if no process has it, or a negative errno if that is not certain. */
-int sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number);
+ * found, 0 if no process has it, or a negative errno if that is not certain. With
+ * keeps_number, only a descriptor with that same number counts. */
+int sockusers_find(
+    struct loop *l, pid_t worker, ino_t inode, bool keeps_number, pid_t *pid, int *number);
 /* Searches only the worker and its descendants, once. Returns as sockusers_find() does. */
 int sockusers_in_worker(pid_t worker, ino_t inode);
 

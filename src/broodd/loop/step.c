@@ -109,6 +109,7 @@ text_of(struct event *ev)
 	case EVENT_ATTACHED:
 	case EVENT_BLOCKED:
 	case EVENT_ASKED:
+	case EVENT_SERVER_GONE:
 	case EVENT_QUEUES:
 	case EVENT_EMPTIED:
 	case EVENT_QUIET:

@@ -6,6 +6,7 @@
 #include "broodd/core/deploy/deployorder.h"
 
 #include "lib/util/words.h"
+#include "broodd/core/deploy/trouble.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/ops/migration.h"
@@ -236,6 +237,12 @@ step_is_complete(struct app *a)
 }
 
 bool
+step_lets_others_go(struct app *a)
+{
+	return step_is_complete(a) || trouble_is_awaited(a);
+}
+
+bool
 step_has_proved_first(struct app *a)
 {
 	return step_is_complete(a) ||
@@ -249,7 +256,7 @@ step_may_begin(const struct app *a)
 		bool is_app = first->ops->step.role == ROLE_APP;
 
 		if (follows(a, first) &&
-		    !(is_app ? step_has_proved_first(first) : step_is_complete(first)))
+		    !(is_app ? step_has_proved_first(first) : step_lets_others_go(first)))
 			return false;
 	}
 	return true;

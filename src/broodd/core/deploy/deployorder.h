@@ -23,6 +23,8 @@ bool step_needs_release(const struct app *a);
 bool step_is_working(const struct app *a);
 /* Returns true if only the commit is left to do. A crash can make this false again. */
 bool step_is_complete(struct app *a);
+/* Returns true if the step is complete, or is only waiting for trouble to pass, which other apps may cure. */
+bool step_lets_others_go(struct app *a);
 /* Returns true if the step's first worker has proved itself. */
 bool step_has_proved_first(struct app *a);
 /* Returns true if the steps that come before this one (key `after`) are far enough for it to begin. */

@@ -37,6 +37,9 @@ void rollout_on_weighed(struct app *a, const struct event *ev);
 /* Ends the hold early, because another operation is waiting. A probation counts as passed, and a
  * canary fails. */
 void rollout_end_hold(struct app *a);
+/* If the rollout is waiting for its release to recover, and a stop or another deploy is waiting for the
+ * rollout, returns the reason with which it has to fail. Otherwise returns NULL. */
+const char *rollout_find_interruption(const struct app *a);
 /* The timer of a hold has fired. */
 void rollout_on_timer(struct app *a);
 

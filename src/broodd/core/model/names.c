@@ -113,6 +113,7 @@ static const char *const event_kinds[EVENT_KIND_MAX] = {
     [EVENT_BLOCKED] = "blocked",
     [EVENT_ASKED] = "asked",
     [EVENT_LISTENS] = "listens",
+    [EVENT_SERVER_GONE] = "server_gone",
     [EVENT_QUEUES] = "queues",
     [EVENT_EMPTIED] = "emptied",
     [EVENT_QUIET] = "quiet",
@@ -178,6 +179,7 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_ROLLOUT_WAITING] = "rollout_waiting",
     [NOTE_ROLLOUT_HELD] = "rollout_held",
     [NOTE_ERRORS_ROSE] = "errors_rose",
+    [NOTE_SERVER_GONE] = "server_gone",
     [NOTE_RESTART_DELAYED] = "restart_delayed",
     [NOTE_SLOT_FAILED] = "slot_failed",
     [NOTE_OUTAGE] = "outage",
@@ -241,6 +243,7 @@ static const char *const note_codes[CODE_MAX] = {
     [CODE_REPORT_UNNEEDED] = "report_unneeded",
     [CODE_ROLLING_BACK] = "rolling_back",
     [CODE_STOP_ABORTED] = "stop_aborted",
+    [CODE_TROUBLE_PENDING] = "trouble_pending",
 };
 
 static const char *const shutdown_modes[SHUTDOWN_MODE_MAX] = {

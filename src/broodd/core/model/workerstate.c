@@ -22,6 +22,12 @@ worker_queue_len(const struct worker *w)
 
 /* A program that binds its own sockets gets no connections steered to it before it listens. */
 bool
+worker_lacks_server(const struct worker *w)
+{
+	return worker_serves(w) && w->shown.server_gone_us != 0;
+}
+
+bool
 worker_is_steered(const struct worker *w)
 {
 	const struct generation *g = w->generation;

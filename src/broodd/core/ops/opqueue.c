@@ -671,6 +671,10 @@ opqueue_advance(struct app *a)
 			rollout_fail(a, RETRY_SUPERSEDED);
 			continue;
 		}
+		if (op->step.stage == STAGE_NONE && rollout_find_interruption(a)) {
+			rollout_fail(a, rollout_find_interruption(a));
+			continue;
+		}
 		if (operation_is_over(a, op) && may_end(a, op))
 			operation_end(a, op);
 		else if (head_is_superseded(a))

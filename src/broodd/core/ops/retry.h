@@ -41,6 +41,8 @@ bool retry_resume(struct app *a);
 
 /* Returns true if the head of the queue has to yield to a later command. */
 bool retry_gives_way(const struct app *a);
+/* Returns true if the queued command op brings a release, and may fail the head instead of waiting for it. */
+bool retry_supersedes(const struct app *a, const struct op *op);
 /* Returns a queued command that supersedes the workers that the head is starting, or NULL. */
 const struct op *retry_find_replacement(const struct app *a);
 /* Returns true if the start `op` keeps the generation that is being retried, instead of

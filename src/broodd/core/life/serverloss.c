@@ -1,0 +1,108 @@
+/*
+ * Notes that a ready worker has lost its server, and fails its rollout if the server stays away.
+ */
+#include "broodd/core/life/serverloss.h"
+
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+
+#define REOPEN_US (UINT64_C(1000) * 1000) /* for a server that closes its port to open it again */
+
+const char *
+serverloss_describe(const struct worker *w)
+{
+	return w->shown.has_server_exited
+	           ? "its server has exited, but its command is still running"
+	           : "it has closed its only server, but is still running";
+}
+
+bool
+serverloss_is_possible(const struct worker *w)
+{
+	/* A port that a job opens later, or any port with `listen = none`, is not what it is there for. */
+	return worker_serves(w) && w->shown.is_server && !w->generation->conf->listen_none &&
+	       !worker_lacks_server(w);
+}
+
+void
+serverloss_on_gone(struct worker *w, bool has_exited)
+{
+	struct app *a = w->app;
+
+	if (!serverloss_is_possible(w)) {
+		return;
+	}
+	w->shown.server_gone_us = a->core->now_us;
+	w->shown.has_server_exited = has_exited;
+	app_touch(a);
+	/* Many programs close their server just before they exit, so that alone is no warning. */
+	note_worker(w, NOTE_SERVER_GONE, has_exited, "not ready: %s", serverloss_describe(w));
+	if (requirement_is_for_rollout(w)) {
+		note_app(a, NOTE_ROLLOUT_HELD, false, "waiting for %s.%u to listen again", a->name,
+		    w->slot->index);
+	}
+}
+
+void
+serverloss_on_listens(struct worker *w)
+{
+	if (w->shown.server_gone_us != 0) {
+		w->shown.server_gone_us = 0;
+		app_touch(w->app);
+	}
+}
+
+static struct worker *
+find_serverless(const struct app *a)
+{
+	for (unsigned i = 0; a->rollout.state == ROLLOUT_FORWARD && i < a->target_len; i++) {
+		struct worker *w = a->slots[i]->current;
+
+		if (worker_lacks_server(w) && w->generation == a->rollout.to) {
+			return w;
+		}
+	}
+	return NULL;
+}
+
+bool
+serverloss_is_awaited(const struct app *a)
+{
+	return find_serverless(a) != NULL;
+}
+
+/* A port test listens too, but only a real server accepts connections. */
+static uint64_t
+find_deadline_us(const struct worker *w)
+{
+	bool has_accepted =
+	    w->shown.accepted || (w->shown.signs & SIGN(READY_BY_HTTP)) || w->responses.all > 0;
+	uint64_t reopen_us = w->shown.server_gone_us + REOPEN_US;
+	uint64_t timeout_us = w->start_us + requirement_limit_ms(w->generation->conf) * 1000;
+
+	return has_accepted || timeout_us < reopen_us ? reopen_us : timeout_us;
+}
+
+bool
+serverloss_holds_rollout(struct app *a)
+{
+	struct worker *w = find_serverless(a);
+	char text[ACTION_TEXT_MAX];
+	uint64_t due_us;
+
+	if (w == NULL) {
+		return false;
+	}
+	due_us = find_deadline_us(w);
+	if (a->core->now_us >= due_us) {
+		text_format(text, "%s.%u: %s", a->name, w->slot->index, serverloss_describe(w));
+		rollout_fail(a, text);
+	} else if (!timer_is_armed(&w->slot->timer)) {
+		/* A canary or a probation may be using the rollout's timer. */
+		timer_arm(&a->core->timers, &w->slot->timer, due_us);
+	}
+	return true;
+}
