@@ -1,6 +1,7 @@
 /*
  * The rule: a rollout never ends a worker that passes the check for one that answers it with 500. It applies with
- * ready = auto. Nor is a release refused that answers 503, or that fails only as the old one does in an outage.
+ * ready = auto. Nor is a release refused that answers 503 only at the gate, or that
+ * fails only as the old one does in an outage.
  * A rollback never waits for the check.
  */
 #include "checks.h"
@@ -27,7 +28,7 @@ checks_plan_life(struct sim *s, int i)
 
 	ev.listens.address = p->launch->address;
 	if (p->launch->conf.listen_len == 0)
-		plan(s, LISTENS_US, &ev, i);
+		plan(s, p->launch->loads_us + LISTENS_US, &ev, i);
 	ev = event_of(EVENT_READY, p->worker);
 	ev.ready.by = READY_BY_NOTIFY;
 	if (p->launch->notifies)
@@ -41,9 +42,11 @@ checks_on_probe(struct sim *s, int i, enum probe_kind kind)
 {
 	const struct proc *p = &s->procs[i];
 	struct event ev = event_of(EVENT_PROBED, p->worker);
-	uint64_t in_us = p->born_at + ACCEPTS_US > s->now ? p->born_at + ACCEPTS_US - s->now : MS;
+	uint64_t accepts_at = p->born_at + p->launch->loads_us + ACCEPTS_US;
+	uint64_t in_us = accepts_at > s->now ? accepts_at - s->now : MS;
 	bool is_gate = kind == PROBE_HTTP || kind == PROBE_COMPARE;
-	int status = kind == PROBE_HTTP ? p->launch->status : PASSES;
+	bool is_unwell = kind == PROBE_HEALTH && s->now < p->launch->unwell_until;
+	int status = kind == PROBE_HTTP || is_unwell ? p->launch->status : PASSES;
 
 	if (is_gate && s->checks.is_rolling_back)
 		wrong(s, "a rollback waits for the health check");
@@ -89,13 +92,12 @@ checks_judge_action(struct sim *s, const struct action *a)
 }
 
 struct launch *
-checks_fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
+checks_fill_app(struct sim *s, struct core_target *t, unsigned app, unsigned kind, int status)
 {
 	struct launch *l;
 	struct conf_app *c;
 
-	choose_code(s);
-	while ((l = fill_server(s, t, 0))->node || l->adhoc)
+	while ((l = fill_server(s, t, app))->node || l->adhoc)
 		l->live = false;
 	c = &l->conf;
 	l->status = status;
@@ -115,10 +117,17 @@ checks_fill_release(struct sim *s, struct core_target *t, unsigned kind, int sta
 	c->max_surge = 1;
 	t->same_ports = true;
 	t->plan = socket_plan_resolve(
-	    c, &(struct socket_context){.take = TAKE_FDS, .can_steer = s->steered[0]});
+	    c, &(struct socket_context){.take = TAKE_FDS, .can_steer = s->steered[app]});
 	t->plan.intercepted = t->plan.picks_addresses = true;
-	t->plan.lacks_steering = !s->steered[0];
+	t->plan.lacks_steering = !s->steered[app];
 	return l;
+}
+
+struct launch *
+checks_fill_release(struct sim *s, struct core_target *t, unsigned kind, int status)
+{
+	choose_code(s);
+	return checks_fill_app(s, t, 0, kind, status);
 }
 
 static void

@@ -11,6 +11,9 @@ void live_with_health_check(struct sim *s);
 /* Fills t with a release of such a server, and returns its launch, which s owns. `kind`, from 0 to 7, selects the
  * settings that all releases of one run have in common. */
 struct launch *checks_fill_release(struct sim *s, struct core_target *t, unsigned kind, int status);
+/* Does the same for any app, with the code that the link points to now. */
+struct launch *checks_fill_app(
+    struct sim *s, struct core_target *t, unsigned app, unsigned kind, int status);
 /* Plans what process i of such a server does. */
 void checks_plan_life(struct sim *s, int i);
 /* Answers ACTION_PROBE for process i of such a server. */

@@ -219,6 +219,10 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bo
 	    a->slots[0]->current->generation == a->generation &&
 	    a->slots[0]->state == SLOT_SERVING && a->served != a->generation)
 		wrong(s, "a release serves, and is not remembered");
+	/* The pending release has served, and was replaced in the same step. */
+	if (previous != 0 && previous == seen->pending && a->previous->number != seen->generation &&
+	    served != seen->served)
+		allow_code(s, a->name, a->previous->release.code, true);
 	if (a->served && a->served->number != seen->generation)
 		check_served(s, a, seen);
 	*seen = (struct app_releases){.served = served,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "badrelease.h"
 #include "checks.h"
 #include "clients.h"
 #include "comeback.h"
@@ -240,6 +241,16 @@ live_with_late_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_with_suspect(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a release that looks bad begins");
+	live_with_suspect_release(s, (unsigned)(seed / 20));
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -261,6 +272,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_slow_drains(seed, cov, log);
 	if (!what && seed % 20 == 14)
 		return live_with_database(seed, cov, log);
+	if (!what && seed % 20 == 15)
+		return live_with_suspect(seed, cov, log);
 	if (!what && seed % 40 == 16)
 		return live_with_late_database(seed, cov, log);
 	if (!what && seed % 5 == 3)
