@@ -21,7 +21,7 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/logging tests/bench/node/logging.cjs tests/bench/node/deploys.cjs tests/bench/node/deploys-chart.cjs \
 	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
-	tests/soak/tls.py
+	tests/soak/bad_releases.py tests/soak/tls.py
 EXTRA_DIST += tests/soak/year/__main__.py tests/soak/year/app.py tests/soak/year/commands.py tests/soak/year/excuses.py \
 	tests/soak/year/faults.py tests/soak/year/ledger.py tests/soak/year/logs.py tests/soak/year/model.py \
 	tests/soak/year/oracle.py tests/soak/year/plan.py tests/soak/year/project.py tests/soak/year/system.py \
