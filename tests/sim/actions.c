@@ -41,6 +41,8 @@ on_spawn(struct sim *s, const struct action *a)
 	if (l && l->conf.release && !l->released)
 		wrong(s,
 		    "a worker starts before the release command of its generation has ended well");
+	if (l && app_index(s, a->app) >= 0 && s->commands[app_index(s, a->app)].of == l)
+		wrong(s, "a worker starts while its release command is running");
 	judge_restart(s, a);
 	judge_room(s, a);
 	judge_run(s, a);
@@ -400,8 +402,10 @@ on_run_command(struct sim *s, const struct action *a)
 		return;
 	if (s->commands[app].of)
 		wrong(s, "an app runs two release commands at a time");
-	if (l->released)
+	if (l->released && !l->conf.release_rerun)
 		wrong(s, "a release command has ended well, and runs again");
+	if (l->released && app_count_alive(core_find_app(s->core, a->app)) > 0)
+		wrong(s, "a release command runs again beside a worker");
 	s->commands[app] = (struct command_watch){l, ++s->last_command};
 	plan_command_end(s, app, rnd(s, 4000) * MS,
 	    s->is_scripted ? s->faults[app] == TEMPER_GOOD : chance(s, 75));
@@ -425,7 +429,7 @@ take_command_end(struct sim *s, const struct event *ev)
 
 	if (!c->of || c->number != ev->worker)
 		return false;
-	c->of->released = ev->command_ended.ok;
+	c->of->released |= ev->command_ended.ok;
 	c->of = NULL;
 	return true;
 }

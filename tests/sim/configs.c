@@ -184,12 +184,16 @@ random_order(struct sim *s, struct launch *l, int app)
 
 	if (chance(s, s->deploys ? 60 : 25))
 		l->conf.after = after[app][rnd(s, 3)];
-	if (chance(s, 15))
+	if (chance(s, s->has_supervisord_keys ? 50 : 15))
 		l->conf.release = migrate;
 	if (s->has_supervisord_keys) {
 		l->conf.shutdown_priority = app;
 		l->conf.shutdown_wait = chance(s, 50);
 		l->conf.clean_exit_after_ms = rnd(s, 200);
+		l->conf.start_period_ms = chance(s, 50) ? rnd(s, 2000) : 0;
+		l->conf.start_retries = rnd(s, 4);
+		l->conf.release_rerun = chance(s, 80);
+		l->conf.release_timeout_ms = 60000;
 	}
 }
 

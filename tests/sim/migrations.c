@@ -139,6 +139,8 @@ migrations_before_step(struct sim *s, const struct event *ev)
 			note_attempt(m, w->generation->launch, finishes_migration(s, w, ev));
 		if (!a || !l || ev->kind != EVENT_COMMAND_ENDED || strcmp(ev->app, a->name) != 0)
 			continue;
+		if (a->release.is_rerun)
+			continue;
 		note_attempt(m, l, ev->command_ended.ok);
 		if (ev->command_ended.ok || a->release.given_up)
 			continue;

@@ -87,7 +87,8 @@ note_boot_death(struct sim *s, struct slot_watch *watch, const struct worker *w)
 	/* The core may have forgotten one when it had no memory for so many. */
 	unsigned most = conf->restart_limit + (conf->restart_limit > BOOT_BUDGET_FEW);
 
-	if (watch->generation != w->generation->number)
+	/* start_retries takes the place of restart_limit for the earliest deaths. */
+	if (watch->generation != w->generation->number || conf->start_period_ms > 0)
 		watch->deaths_len = 0;
 	watch->generation = w->generation->number;
 	if (watch->deaths_len == DEATHS_MAX)

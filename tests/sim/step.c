@@ -47,6 +47,8 @@ expect_taker(struct sim *s, const struct event *ev)
 	    (t->next && is_final(ev, w->generation->conf)) ||
 	    backoff_is_over(&t->backoff, w->generation->conf, s->now)) /* crash_limit */
 		return;
+	if (s->now - w->spawned_us < w->generation->conf->start_period_ms * MS)
+		return; /* start_retries decides */
 	/* After an exit with 0, the slot moves on to the app's newest release. */
 	if (ev->exited.end.code == 0 && (w->app->linked || w->generation != w->app->generation))
 		return;
