@@ -768,6 +768,8 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .watches = a->watch,
 	    .has_terminal = a->terminal,
 	    .check_owner = geteuid() == 0,
+	    /* At boot, one app's file must not keep the others down; see configure_all(). */
+	    .defers_env_files = a->task == TASK_RUN && !a->adhoc && (a->keep_trying || o->recalled),
 	    .warnings = &warnings,
 	};
 	recalled_keep_if_same(&o->recalled, &o->source, o->directory, NULL);
@@ -776,6 +778,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	if (r == 0)
 		recalled_keep_if_same(&o->recalled, &o->source, o->directory, conf);
 	o->source.warnings = NULL;
+	o->source.defers_env_files = false;
 	print_errors(&warnings, "warning: ");
 	print_errors(&errs, "");
 	conf_errors_free(&warnings);

@@ -475,8 +475,7 @@ configure_warn_of_links(struct loop *l)
 	if (refused.len > 0)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
 		    "fix this before the next boot: a refused path keeps its app from starting, and "
-		    "a refused environment file or [master] log keeps every app of this instance from "
-		    "starting");
+		    "a refused [master] log keeps every app of this instance from starting");
 	words_free(&refused);
 }
 
@@ -515,6 +514,25 @@ configure_all(struct loop *l, request_id request, struct err *e)
 	return start_all(l, is_unattended(l), request, e);
 }
 
+/* The boot's own release is read and chosen again, because its environment file or its link may have been missing. */
+static int
+prepare_from_file(struct loop *l, const char *name, struct core_target *ret, struct err *e)
+{
+	const struct conf_app *app;
+	struct conf *conf;
+	int r = read_file(l, name, &automatic_rollout, &conf, e);
+
+	if (r < 0)
+		return r;
+	app = conf_find_app(conf, name);
+	r = app ? target_make(l, conf, app, &automatic_rollout, ret, e)
+	        : err_set(e, -ENOENT, "%s no longer has this app; run `brood apply`", conf->path);
+	if (r == 0)
+		put_in_force(l, conf);
+	conf_unref(conf);
+	return r;
+}
+
 void
 configure_prepare(struct loop *l, const char *app)
 {
@@ -525,8 +543,10 @@ configure_prepare(struct loop *l, const char *app)
 	struct core_target *t = &ev.prepared.target;
 	char fault[ACTION_TEXT_MAX];
 	struct err e = {0};
+	int r = g == a->served || g == a->previous ? target_prepare(l, g, t, &e)
+	                                           : prepare_from_file(l, app, t, &e);
 
-	if (target_prepare(l, g, t, &e) == 0) {
+	if (r == 0) {
 		output_use_prepared(l->output);
 		check_limits(l, t->conf, t->launch);
 		filewatch_follow(l, launch_whole_conf(t->launch), t->conf);

@@ -598,6 +598,24 @@ app_has() {
 	brood run-now report
 }
 
+@test "an app whose environment file is missing at boot waits for it, and the others start" {
+	echo KEY=secret > jobs.env
+	deploy_web '[app:jobs]' 'command = badworker --no-listen' 'workers = 1' 'dotenv = jobs.env' \
+		'restart_delay_max = 1s'
+	brood shutdown
+	mv jobs.env away
+	run -78 brood start
+	[[ $output == *"jobs.env cannot be read"* ]]
+	run -1 brood start --all --timeout 5m
+	serves web
+	brood reload web
+	brood upgrade
+	retry_until 20 app_has jobs '.down == "retrying" and (.slots[0].failure | test("jobs.env"))'
+	mv away jobs.env
+	retry_until 30 app_has jobs '.ready == 1'
+	brood env jobs.0 | grep -x KEY=secret
+}
+
 @test "an app on a file system that is late at boot keeps its releases and its scale" {
 	local n
 

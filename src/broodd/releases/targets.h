@@ -33,7 +33,7 @@ int target_check_command(const struct app *running, const struct conf_app *app, 
 /* app is a section of conf. */
 int target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
     const struct rollout_wish *wish, struct core_target *ret, struct err *e);
-/* For a generation of the core that is_unprepared. */
+/* For a remembered release whose generation is_unprepared. */
 int target_prepare(
     struct loop *l, const struct generation *g, struct core_target *ret, struct err *e);
 /* For an app of another master. saved is from launch_save(). */

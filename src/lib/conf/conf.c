@@ -28,6 +28,7 @@ conf_app_free(struct conf_app *app)
 	mem_free(app->file);
 	mem_free(app->places);
 	mem_free(app->env_section_file);
+	mem_free(app->env_fault);
 	mem_free(app);
 }
 

@@ -179,6 +179,18 @@ is_null_device(const char *path)
 	return stat(path, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == makedev(1, 3);
 }
 
+static int
+defer_fault(const struct value *v, const char *path, const struct err *e)
+{
+	struct str text = {0};
+	int r;
+
+	str_addf(&text, "%s = %s: %s %s", v->key->name, v->text, path, e->text);
+	r = str_failed(&text) ? -ENOMEM : set_text(&((struct conf_app *)v->base)->env_fault, text.data);
+	str_free(&text);
+	return r;
+}
+
 /* Reads the file that v names, and gives its text, which may be changed, to take. */
 static int
 load_file(const struct value *v, const char *path, char **ret_path,
@@ -203,6 +215,8 @@ load_file(const struct value *v, const char *path, char **ret_path,
 		(void)value_error(v, "%s is encoded in %s; save it as UTF-8", file->path, wide);
 	else if (r == 0)
 		r = take(v, file, data, len);
+	else if (r != -ENOMEM && v->load->src->defers_env_files)
+		r = defer_fault(v, file->path, &e);
 	else if (r != -ENOMEM)
 		r = value_error(v, "%s %s", file->path, e.text);
 	mem_free(data);
