@@ -1,4 +1,5 @@
-# With mode = single, endless connections do not hold up a Node.js app's successor, but requests finish.
+# With mode = single, a Node.js app is the cluster primary. Endless connections do not hold up its
+# successor, but requests finish.
 
 load ../lib/common
 load ../lib/state
@@ -65,4 +66,28 @@ outlasts_websocket() {
 	connect events 127.0.0.1
 	ctl restart --no-wait web
 	retry_until 60 ended "$OLD"
+}
+
+@test "it is the primary and has process.send(), unless take or node_primary says otherwise" {
+	cat > role.js <<- 'END'
+		const fs = require('fs'), role = require('cluster').isPrimary ? 'primary' : 'worker';
+
+		process.on('message', (message) => fs.writeFileSync('message', message.data));
+		require('http').createServer((request, response) => response.end(role))
+			.listen(JSON.parse(process.argv[2]), () => process.send('ready'));
+	END
+	brood delete web
+	for address in "$PORT" '{"fd":3}'; do
+		brood start -a web --single -l "127.0.0.1:$PORT" --set node_primary=no -- node role.js "$address"
+		[ "$(get /)" = worker ]
+		brood deploy web --set node_primary=auto
+		[ "$(get /)" = primary ]
+		brood upgrade
+		brood send web '"hello"'
+		retry_until 20 grep -qs hello message
+		rm message
+		brood deploy web --set take=node
+		[ "$(get /)" = worker ]
+		brood delete web
+	done
 }

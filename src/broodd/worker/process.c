@@ -434,7 +434,7 @@ procs_find_primary(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	if (!g->conf->node_primary)
+	if (!g->plan.node_primary)
 		return 0;
 	return launch_runs_package(g->launch) ? shellchild_find_program(w->pid) : w->pid;
 }

@@ -121,6 +121,8 @@ socket_plan_resolve(const struct conf_app *app, const struct socket_context *ctx
 	plan.affinity = balances[app->balance].affinity;
 	plan.delivery = delivery;
 	plan.addressable = ctx->can_steer;
+	plan.node_primary = app->primary == TRI_YES || ctx->node_primary;
+	plan.keeps_node_channel = ctx->node_primary;
 	plan.acks_startup = compats[app->compat].acks_startup;
 	plan.expects_offer = socket_plan_expects_offer(app) && !plan.asks_to_listen;
 	if (plan.expects_offer && ctx->can_intercept)

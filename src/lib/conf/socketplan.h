@@ -45,6 +45,7 @@ enum socket_delivery {
 /* Inputs beyond the configuration. All zero describes the least capable machine. */
 struct socket_context {
 	enum conf_take take; /* TAKE_AUTO counts as TAKE_FDS */
+	bool node_primary; /* node_primary = auto has come out as yes */
 	bool can_intercept; /* seccomp notification works for the workers' user */
 	bool can_preload; /* the program loads brood-bind.so */
 	bool can_steer; /* its TCP listeners are steered, or will be when a worker asks for one */
@@ -64,6 +65,9 @@ struct socket_plan {
 	/* The command suggests that the program binds a UNIX socket, which `listen` does not name and the
 	 * master will take over. */
 	bool expects_unix_bind;
+
+	bool node_primary; /* the program expects to be the primary of Node's cluster */
+	bool keeps_node_channel; /* it is a primary, but has process.send() like a cluster worker */
 
 	/* Startup settings of a worker */
 	bool inherits; /* the sockets of `listen` and `offer` are descriptors 3 and up */

@@ -179,6 +179,9 @@ requirement_missing_address(const struct worker *w)
 	 * start, but does not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
 		return NULL;
+	/* A cluster worker asks even for an inherited socket, but a primary just takes it. */
+	if (may_move && g->plan.keeps_node_channel && g->conf->listen_len > 0 && w->shown.takes)
+		return NULL;
 	if (may_move || is_restart || addresses_contain(&s->at, ADDRESS_UNSHARED))
 		return w->shown.listens ? NULL : s->at.text[0];
 	for (unsigned i = 0; i < s->at.len; i++)

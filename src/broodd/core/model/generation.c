@@ -94,7 +94,7 @@ bool
 generation_runs_alone(const struct generation *g)
 {
 	/* A Node.js primary binds its own port, so any cluster workers that hold it must exit first. */
-	bool is_sole_owner = g->conf->node_primary && !g->plan.picks_addresses && g->workers == 1;
+	bool is_sole_owner = g->plan.node_primary && !g->plan.picks_addresses && g->workers == 1;
 
 	return (g->conf->one_worker || is_sole_owner) && g->conf->handover == HANDOVER_AFTER &&
 	       !schedule_is_set(g);
