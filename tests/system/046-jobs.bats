@@ -439,6 +439,29 @@ has_two() {
 	run -0 ctl shutdown
 }
 
+@test "the default offer sets no PORT, except for an app that already has it" {
+	need_facility namespaces
+	need unshare ip
+	export -n PORT
+	NAME=shop
+	local server=(sh -c "exec python3 $BATS_TEST_DIRNAME/programs/binds.py loop 127.0.0.1:\${PORT:-3000}")
+	# Port 8080 is free in a network of its own.
+	local isolated=(unshare --net sh -c 'ip link set lo up && exec "$@"' -)
+
+	run -0 "${isolated[@]}" brood start -a shop -- "${server[@]}"
+	[[ $output == *127.0.0.1:3000* && $output != *8080* ]]
+	brood delete shop
+
+	"${isolated[@]}" brood start -a shop --set offer=127.0.0.1:8080 -- "${server[@]}"
+	brood deploy shop --set offer=auto
+	brood upgrade
+	brood restart shop
+	brood shutdown
+	run -0 "${isolated[@]}" brood start shop
+	[[ $output == *127.0.0.1:8080* && $output != *:3000* ]]
+	brood shutdown
+}
+
 @test "a port that the user has set comes before the offered one, also with brood run" {
 	local offered=$PORT other
 

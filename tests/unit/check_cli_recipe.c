@@ -336,6 +336,7 @@ START_TEST(without_an_address_loopback_8080_is_offered)
 			c = through(&r);
 		ck_assert_uint_eq(c->apps[0]->listen_len, 0);
 		ck_assert_str_eq(c->apps[0]->offer->key, "tcp:127.0.0.1:8080");
+		ck_assert(c->apps[0]->offer_is_auto);
 		ck_assert(c->apps[0]->workers_detect);
 		ck_assert_int_eq(c->apps[0]->handover, HANDOVER_AUTO);
 		conf_unref(c);

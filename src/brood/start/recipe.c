@@ -67,8 +67,7 @@ wants_dispatch(const struct recipe *r)
 	       is_nodes(r) && !follow_is_wrapper(r->argv[0]);
 }
 
-/* The master would withhold the socket but still set PORT, which gunicorn's configuration may prefer to
- * its own default. */
+/* Behind a wrapper, the master would notice this only after the start, and start the worker again. */
 static bool
 is_gunicorn_with_address(const struct recipe *r)
 {
@@ -113,7 +112,7 @@ add_service(struct str *out, const struct recipe *r)
 		return;
 	if (!none && !nodes && !r->no_offer && !sets(r, "offer") &&
 	    (sets(r, "take") || !is_gunicorn_with_address(r)))
-		conf_text_add_key(out, "offer", "127.0.0.1:8080");
+		conf_text_add_key(out, "offer", "auto");
 	if (!r->workers && !sets(r, "workers") && !(concurrency && *concurrency))
 		conf_text_add_key(out, "workers", none ? "1" : "detect");
 	if (!sets(r, "handover"))

@@ -299,17 +299,21 @@ static int
 parse_offer(const struct value *v)
 {
 	struct conf_listen **field = address_field(v->key, v->base);
+	bool is_offer = strcmp(v->key->name, "offer") == 0;
+	bool is_auto = is_offer && strcmp(v->text, "auto") == 0;
 	struct conf_listen *offer;
 	struct err e = {0};
 	int r;
 
-	if (strcmp(v->key->name, "offer") == 0 && strcmp(v->text, "none") == 0) {
+	if (is_offer)
+		((struct conf_app *)v->base)->offer_is_auto = is_auto;
+	if (is_offer && strcmp(v->text, "none") == 0) {
 		conf_listen_free(*field);
 		*field = NULL;
 		return 0;
 	}
 	offer = mem_calloc(1, sizeof(*offer));
-	r = offer ? listen_parse(v->text, offer, &e) : -ENOMEM;
+	r = offer ? listen_parse(is_auto ? "127.0.0.1:8080" : v->text, offer, &e) : -ENOMEM;
 	if (r == 0 && offer->kind == LISTEN_TCP) {
 		conf_listen_free(*field);
 		*field = offer;
@@ -330,7 +334,11 @@ print_offer(const struct key *key, const void *base, struct str *out)
 {
 	const struct conf_listen *address = *address_field(key, base);
 
-	if (address)
+	if (!address)
+		return;
+	if (key->section == SECTION_APP && ((const struct conf_app *)base)->offer_is_auto)
+		str_add(out, "auto");
+	else
 		str_add(out, address->text);
 }
 
