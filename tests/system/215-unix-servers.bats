@@ -897,6 +897,32 @@ write_pool() {
 	ctl shutdown
 }
 
+is_paused() {
+	grep -q '^State:.T' "/proc/$1/status"
+}
+
+@test "a busy php-fpm finishes its request although the master is killed while it drains" {
+	local client master old
+
+	write_pool
+	echo '<?php touch("begun"); while (!file_exists("finish")) usleep(20000); echo "hel" . "lo";' > index.php
+	brood start -a web --no-offer --set orphans=keep --set stop_timeout=40s -- "${FPM[0]}" -n -R -F -y "$T/fpm.conf"
+	old=$(pids) master=$(ctl pid)
+	spawn php_says app.sock hello
+	client=$SPAWNED
+	retry_until 20 test -e begun
+	ctl reload --no-wait
+	retry_until 60 has_rolled_out
+	retry_until 60 is_paused "$old"
+	kill -KILL "$master"
+	retry_until 20 eval 'pid=$(ctl pid) && [ "$pid" != "$master" ]'
+	is_paused "$old"
+	touch finish
+	wait "$client"
+	retry_until 60 left_all
+	ctl shutdown
+}
+
 @test "Puma on a TCP port can be reloaded although it has a control socket" {
 	plain_build_only
 	need puma

@@ -25,6 +25,12 @@ find_recipe(const struct launch *la)
 	return la->runtimes.server->cutoff;
 }
 
+bool
+cutoff_applies(const struct worker *w)
+{
+	return w && w->step == LEAVE_QUIET && find_recipe(w->generation->launch);
+}
+
 /* Returns the UNIX socket that the worker serves on, or NULL. A program that inherits one may never
  * call listen(), and then has no lease. */
 static const struct listener *
@@ -38,6 +44,14 @@ find_socket(const struct proc *p, const struct launch *la)
 			return la->listeners[i];
 	}
 	return NULL;
+}
+
+static pid_t
+find_server(const struct proc *p, const struct listener *ls)
+{
+	const struct lease *lease = ports_find(p, ls);
+
+	return lease && lease->pid > 0 ? lease->pid : p->pid;
 }
 
 static bool
@@ -96,22 +110,12 @@ send_signals(struct cutoff *c, pid_t pid, const struct known_cutoff *recipe)
 }
 
 void
-cutoff_begin(struct cutoff *c, const struct loop *l, const struct worker *w)
-{
-	const struct known_cutoff *recipe = find_recipe(w->generation->launch);
-
-	/* In a takeover, the last master may have sent the signal already. */
-	*c = (struct cutoff){.is_settled = recipe && recipe->toggles && l->launches->takes_over};
-}
-
-void
 cutoff_advance(struct cutoff *c, struct loop *l, const struct worker *w, uint64_t age_ms)
 {
 	const struct launch *la = w->generation->launch;
 	const struct known_cutoff *recipe = c->is_settled ? NULL : find_recipe(la);
 	const struct proc *p = recipe ? procs_find(l, w->id) : NULL;
 	const struct listener *ls = p ? find_socket(p, la) : NULL;
-	const struct lease *lease;
 
 	if (!ls || (recipe->has_router && has_private_port(p))) {
 		c->is_settled = true;
@@ -123,8 +127,26 @@ cutoff_advance(struct cutoff *c, struct loop *l, const struct worker *w, uint64_
 	    (recipe->disturbs_requests || !has_serving_peer(w, ls)))
 		return;
 	c->is_settled = true;
-	lease = ports_find(p, ls);
-	send_signals(c, lease && lease->pid > 0 ? lease->pid : w->pid, recipe);
+	send_signals(c, find_server(p, ls), recipe);
+}
+
+/* In a takeover, the last master may have sent the signals already. */
+void
+cutoff_begin(struct cutoff *c, struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct known_cutoff *recipe = l->launches->takes_over ? find_recipe(la) : NULL;
+	const struct proc *p = recipe ? procs_find(l, w->id) : NULL;
+	const struct listener *ls = p ? find_socket(p, la) : NULL;
+	const pid_t *child;
+
+	*c = (struct cutoff){.is_settled = ls && recipe->toggles};
+	if (!ls || !recipe->pauses_master || !proc_is_stopped(find_server(p, ls)))
+		return;
+	cutoff_advance(c, l, w, UINT64_MAX);
+	/* The whole server may have been frozen instead, for a test connection. */
+	for (child = list_children(find_server(p, ls)); child && *child != 0; child++)
+		(void)kill(*child, SIGCONT);
 }
 
 /* Even an idle server may accept one more client before its stop signal arrives, and then drop it. */
@@ -142,6 +164,15 @@ cutoff_delays_signal(struct cutoff *c, struct loop *l, const struct worker *w)
 		if (!proc_has_ended(*child))
 			return true;
 	return false;
+}
+
+bool
+cutoff_keeps_paused(const struct proc *p, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct listener *ls = cutoff_applies(w) ? find_socket(p, la) : NULL;
+
+	return ls && find_recipe(la)->pauses_master && find_server(p, ls) == p->pid;
 }
 
 void

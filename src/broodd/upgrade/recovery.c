@@ -23,6 +23,7 @@
 #include "lib/log/log.h"
 #include "lib/util/heap.h"
 #include "lib/util/mem.h"
+#include "broodd/balance/cutoff.h"
 #include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "helpers/keeper/keeper.h"
@@ -412,6 +413,9 @@ recovery_note(struct loop *l, const struct action *a)
 {
 	struct recovery *h = l->master->recovery;
 
+	/* The next master has to know that a server may have had its signals. */
+	if (a->kind == ACTION_WATCH && cutoff_applies(core_find_worker(l->core, a->worker)))
+		recovery_hurry(l);
 	if (!h || !is_news(a))
 		return;
 	h->is_touched = true;
