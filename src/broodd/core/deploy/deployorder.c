@@ -5,7 +5,8 @@
  */
 #include "broodd/core/deploy/deployorder.h"
 
-#include "lib/util/words.h"
+#include <string.h>
+
 #include "broodd/core/deploy/trouble.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/appkind.h"
@@ -38,6 +39,16 @@ follows(const struct app *a, const struct app *first)
 
 /* --- renamed apps --------------------------------------------------------------------------- */
 
+static bool
+is_same_command(char *const *a, char *const *b)
+{
+	if (!a || !b)
+		return a == b;
+	while (*a && *b && strcmp(*a, *b) == 0)
+		a++, b++;
+	return !*a && !*b;
+}
+
 /* Returns true if the added app may be the removed one under a new name. */
 static bool
 may_be_renamed(const struct app *removed, const struct app *added)
@@ -46,7 +57,7 @@ may_be_renamed(const struct app *removed, const struct app *added)
 
 	if (before->handover == HANDOVER_AFTER && now->handover == HANDOVER_AFTER)
 		return true;
-	return words_are_equal(before->argv, now->argv);
+	return is_same_command(before->argv, now->argv);
 }
 
 bool
