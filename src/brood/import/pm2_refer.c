@@ -66,7 +66,8 @@ static void
 add_outside(struct search *s, const char *name, const char *value, const char *file)
 {
 	struct pm2_outside o = {mem_strdup(name), mem_strdup(value), file,
-	    pm2_is_variable_name(name) && strlen(value) >= SECRET_MIN && !strstr(s->im->source, value)};
+	    pm2_is_variable_name(name) && strlen(value) >= SECRET_MIN &&
+	        !strstr(s->im->source, value)};
 
 	if (o.name && o.value && ARRAY_RESIZE(s->items, s->len + 1) == 0) {
 		s->items[s->len++] = o;
@@ -170,7 +171,8 @@ pm2_note_unset(const struct pm2 *p)
 		if (name && pm2_has_kept_fallbacks(p, name))
 			continue;
 		/* A value that the file then loaded from elsewhere is not a fallback. */
-		if (name && pm2_is_variable_name(name) && (!assigned || has_word(im->source, assigned)))
+		if (name && pm2_is_variable_name(name) &&
+		    (!assigned || has_word(im->source, assigned)))
 			str_addf(&names, "%s%s", names.len > 0 ? ", " : "", name);
 	}
 	if (names.len > 0)
@@ -402,7 +404,8 @@ pass_on(struct pm2 *p, const struct about *at, const char *name)
 	bool is_overridden = get_from_dotenv(p, name);
 	struct str text = {0};
 
-	if (!pm2_is_variable_name(name) || (!is_overridden && !pm2_is_true(pm2_get(p, "filter_env"))))
+	if (!pm2_is_variable_name(name) ||
+	    (!is_overridden && !pm2_is_true(pm2_get(p, "filter_env"))))
 		return;
 	draft_add_variable(&text, name, is_overridden ? NULL : "");
 	p->im->draft.failed |= str_failed(&text);

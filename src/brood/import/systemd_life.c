@@ -115,7 +115,8 @@ add_start(struct sd *s, bool is_job)
 	const struct unit_line *timeout = get_timeout(s, "TimeoutStartSec");
 
 	if (draft_has_key(s->at.app, "release")) {
-		KEY(s, "systemd runs it before every start, also after a crash", "release_rerun", "yes");
+		KEY(s, "systemd runs it before every start, also after a crash", "release_rerun",
+		    "yes");
 		(void)add_multiple(s, timeout, s->steps, "release_timeout", 7 * DAY_MS);
 	}
 	if (!is_job)
