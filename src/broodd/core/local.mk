@@ -23,6 +23,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/deploy/rollback.h \
 	src/broodd/core/deploy/rollout.c \
 	src/broodd/core/deploy/rollout.h \
+	src/broodd/core/deploy/serverloss.c \
+	src/broodd/core/deploy/serverloss.h \
 	src/broodd/core/deploy/trouble.c \
 	src/broodd/core/deploy/trouble.h \
 	src/broodd/core/life/badstart.c \
@@ -45,8 +47,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/recycle.h \
 	src/broodd/core/life/requirement.c \
 	src/broodd/core/life/requirement.h \
-	src/broodd/core/life/serverloss.c \
-	src/broodd/core/life/serverloss.h \
 	src/broodd/core/life/settle.c \
 	src/broodd/core/life/settle.h \
 	src/broodd/core/life/spawn.c \

@@ -5,15 +5,11 @@
 
 #include <inttypes.h>
 
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/deploy/errorrate.h"
-#include "broodd/core/deploy/proof.h"
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/life/death.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/migration.h"
-#include "broodd/core/slots/restart.h"
 
 #define RECHECK_US        (UINT64_C(1000) * 1000)
 #define FIRST_RESPONSE_US (UINT64_C(1000) * 1000)
@@ -66,26 +62,28 @@ patience_us(const struct conf_app *conf)
 	return (is_longer ? conf->ready_timeout_ms : TROUBLE_PATIENCE_MS) * 1000;
 }
 
-/* Fails the rollout once the errors have lasted. Only a new error shows that, and not the clock. */
-static void
-judge_errors(struct app *a)
+/* Only a new error shows that the errors have lasted, and not the clock. */
+bool
+trouble_has_lasted(struct app *a, bool awaits_others, char text[ACTION_TEXT_MAX])
 {
 	struct rollout *r = &a->rollout;
 	const struct responses *new = &r->trial.of_new;
-	char text[ACTION_TEXT_MAX];
 
-	if (r->trouble.erring_us == 0 || deploy_awaits_others(a)) {
+	if (r->trouble.sign != TROUBLE_ERRORS) {
+		return false;
+	}
+	if (r->trouble.erring_us == 0 || awaits_others) {
 		r->trouble.erring_us = a->core->now_us;
 	}
 	if (r->trial.erred_us <= r->trouble.erring_us + patience_us(r->to->conf) ||
 	    new->errors < ERRORRATE_MIN_ERRORS) {
-		return;
+		return false;
 	}
 	text_format(text,
 	    "%s: %" PRIu64 " of the new version's %" PRIu64 " responses were 5xx (for a longer "
 	    "warm-up, set ready_timeout; to deploy it anyway, use `brood restart`)",
 	    a->name, new->errors, new->all);
-	rollout_fail(a, text);
+	return true;
 }
 
 /* The old worker may hold a lock that the new one needs, so it stays only if its files are gone. */
@@ -93,7 +91,7 @@ bool
 trouble_keeps_standby(const struct app *a)
 {
 	/* A canary or a probation fails within seconds, so that lock would fail a good release. */
-	if (!heeds_trouble(a) || a->rollout.to->canary > 0 || proof_probation_ms(a) > 0) {
+	if (!heeds_trouble(a) || a->rollout.to->canary > 0 || rollout_probation_ms(a) > 0) {
 		return false;
 	}
 	return is_in_place(&a->rollout) && is_erring(a);
@@ -106,7 +104,7 @@ trouble_awaits_response(struct app *a)
 	struct rollout *r = &a->rollout;
 	struct core *c = a->core;
 
-	if (!heeds_trouble(a) || r->hold != HOLD_NONE || proof_probation_ms(a) > 0) {
+	if (!heeds_trouble(a) || r->hold != HOLD_NONE || rollout_probation_ms(a) > 0) {
 		return false;
 	}
 	if (r->trial.of_new.all > 0 || r->trial.of_old.all < BUSY_RESPONSES) {
@@ -140,13 +138,11 @@ is_crash(const struct death *d)
 	if (!d->end.was_ready || (d->end.cause == CAUSE_EXIT && d->end.code <= 0)) {
 		return false;
 	}
-	/* Only a worker that is restarted can show whether it crashes again. */
-	return !schedule_is_set(d->generation) && !d->permanent &&
-	       restart_is_wanted(d->generation->conf, d);
+	return !schedule_is_set(d->generation) && !d->permanent;
 }
 
 bool
-trouble_on_crash(const struct death *d)
+trouble_on_crash(const struct death *d, bool awaits_others)
 {
 	struct app *a = d->slot->app;
 	struct trouble *t = &a->rollout.trouble;
@@ -163,7 +159,7 @@ trouble_on_crash(const struct death *d)
 	}
 	t->crash_due_us = now_us + (wait_us < limit_us ? wait_us : limit_us);
 	/* One fault can bring down several workers, so count only one that started after the last. */
-	if (d->start_us < t->counted_us || deploy_awaits_others(a)) {
+	if (d->start_us < t->counted_us || awaits_others) {
 		return false;
 	}
 	t->counted_us = now_us;
@@ -204,21 +200,17 @@ trouble_on_excused(const struct worker *w)
 }
 
 bool
-trouble_on_unhealthy(struct worker *w, const char *reason)
+trouble_on_unhealthy(const struct worker *w, bool awaits_others)
 {
-	struct app *a = w->app;
-	char text[ACTION_TEXT_MAX];
+	const struct app *a = w->app;
 
 	if (!heeds_trouble(a) || w->generation != a->rollout.to || !awaits_probe(a)) {
 		return false;
 	}
-	if (deploy_awaits_others(a)) {
+	if (awaits_others) {
 		(void)trouble_on_excused(w);
-		return false;
 	}
-	text_format(text, "%s.%u: %s", a->name, w->slot->index, reason);
-	rollout_fail(a, text);
-	return true;
+	return !awaits_others;
 }
 
 /* --- the wait -------------------------------------------------------------------------------- */
@@ -274,9 +266,6 @@ trouble_holds_rollout(struct app *a)
 	/* No event says that the errors have stopped, or that the other apps are done. */
 	if (!timer_is_armed(&r->timer)) {
 		timer_arm(&a->core->timers, &r->timer, a->core->now_us + RECHECK_US);
-	}
-	if (sign == TROUBLE_ERRORS) {
-		judge_errors(a);
 	}
 	return true;
 }

@@ -13,12 +13,15 @@
  *
  * Trouble holds the app's remaining slots and the deploy's commit. The other apps of the deploy
  * continue, because one of them may be the cure, and the rollout cannot fail until they are done.
+ * Callers pass deploy_awaits_others() for that. This file only judges; they fail the rollout.
  */
 #ifndef BROOD_CORE_TROUBLE_H
 #define BROOD_CORE_TROUBLE_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "broodd/core/action.h"
 
 struct app;
 struct death;
@@ -27,9 +30,10 @@ struct worker;
 #define TROUBLE_PATIENCE_MS 30000
 #define TROUBLE_CRASHES     3
 
-/* Call this before a forward rollout moves more slots, or ends. Returns true if it must not, because
- * it has to wait or has just failed. */
+/* Call this before a forward rollout moves more slots, or ends. Returns true if it has to wait. */
 bool trouble_holds_rollout(struct app *a);
+/* Call this while it waits. Returns true, with the reason in text, if 5xx responses must fail it. */
+bool trouble_has_lasted(struct app *a, bool awaits_others, char text[ACTION_TEXT_MAX]);
 /* Returns true if the app's rollout is waiting for trouble to pass. */
 bool trouble_is_awaited(const struct app *a);
 /* Returns true if the replaced workers have to stay on standby because of trouble. */
@@ -38,13 +42,13 @@ bool trouble_keeps_standby(const struct app *a);
  * response, which it does only briefly, and only on a busy site. */
 bool trouble_awaits_response(struct app *a);
 
-/* A slot's current worker has died by its own fault. Returns true if the caller must fail the rollout. */
-bool trouble_on_crash(const struct death *d);
+/* A slot's current worker has died by its own fault, and would be restarted. Returns true if that must
+ * fail the rollout. */
+bool trouble_on_crash(const struct death *d, bool awaits_others);
 /* The gate admits w although it fails a probe that an old worker passes. Returns true if the rollout
  * will wait for a new worker to pass. */
 bool trouble_on_excused(const struct worker *w);
-/* w has failed so many periodic checks that it would be replaced. Returns true if that has failed the
- * rollout instead, so w may be leaving. */
-bool trouble_on_unhealthy(struct worker *w, const char *reason);
+/* w has failed so many periodic checks that it would be replaced. Returns true if the rollout must fail instead. */
+bool trouble_on_unhealthy(const struct worker *w, bool awaits_others);
 
 #endif

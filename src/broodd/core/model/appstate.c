@@ -226,6 +226,13 @@ rollout_is_active(const struct app *a)
 	       a->rollout.state == ROLLOUT_BACK;
 }
 
+uint64_t
+rollout_probation_ms(const struct app *a)
+{
+	/* If a rollback failed its probation, the release that the user is escaping would come back. */
+	return a->ops->step.undoes ? 0 : a->rollout.to->conf->probation_ms;
+}
+
 bool
 rollout_is_held(const struct app *a)
 {

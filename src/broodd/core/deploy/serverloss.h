@@ -14,6 +14,8 @@
 
 #include <stdbool.h>
 
+#include "broodd/core/action.h"
+
 struct app;
 struct worker;
 
@@ -27,8 +29,8 @@ void serverloss_on_listens(struct worker *w);
 const char *serverloss_describe(const struct worker *w);
 /* Returns true if a forward rollout is waiting for a new worker to listen again. */
 bool serverloss_is_awaited(const struct app *a);
-/* Call this before a forward rollout advances. Returns true if it must not, because it has to wait
- * or has just failed. */
-bool serverloss_holds_rollout(struct app *a);
+/* Returns true, with the reason in text, if that wait is over and the rollout must fail. Otherwise arms a
+ * timer for its end. */
+bool serverloss_refutes(struct app *a, char text[ACTION_TEXT_MAX]);
 
 #endif

@@ -1,9 +1,8 @@
 /*
  * Notes that a ready worker has lost its server, and fails its rollout if the server stays away.
  */
-#include "broodd/core/life/serverloss.h"
+#include "broodd/core/deploy/serverloss.h"
 
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/model/actionlist.h"
@@ -87,10 +86,9 @@ find_deadline_us(const struct worker *w)
 }
 
 bool
-serverloss_holds_rollout(struct app *a)
+serverloss_refutes(struct app *a, char text[ACTION_TEXT_MAX])
 {
 	struct worker *w = find_serverless(a);
-	char text[ACTION_TEXT_MAX];
 	uint64_t due_us;
 
 	if (w == NULL) {
@@ -99,10 +97,11 @@ serverloss_holds_rollout(struct app *a)
 	due_us = find_deadline_us(w);
 	if (a->core->now_us >= due_us) {
 		text_format(text, "%s.%u: %s", a->name, w->slot->index, serverloss_describe(w));
-		rollout_fail(a, text);
-	} else if (!timer_is_armed(&w->slot->timer)) {
-		/* A canary or a probation may be using the rollout's timer. */
+		return true;
+	}
+	/* A canary or a probation may be using the rollout's timer. */
+	if (!timer_is_armed(&w->slot->timer)) {
 		timer_arm(&a->core->timers, &w->slot->timer, due_us);
 	}
-	return true;
+	return false;
 }
