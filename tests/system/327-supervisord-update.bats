@@ -297,6 +297,15 @@ plans() {
 	retry_until 20 grep -q 'Z text.0 out hello$' "$T/text.log"
 }
 
+@test "standard error stays out of a program's stdout_logfile, and logs finds it" {
+	program a 'command=sh -c "echo {}; echo Traceback >&2; exec sleep 1000"' "stdout_logfile=$T/a.log"
+	run -0 brood apply "$F"
+	retry_until 20 eval 'brood logs a --err | grep -q Traceback'
+	brood shutdown -i a
+	[ "$(cat "$T/a.log")" = '{}' ]
+	[ "$(brood logs a --err)" = 'a | Traceback' ]
+}
+
 @test "a container prints the output that an event listener would have printed" {
 	local master
 

@@ -97,6 +97,8 @@ void pm2_add_ready(struct pm2 *p);
 void pm2_add_stop(struct pm2 *p);
 void pm2_add_restart(struct pm2 *p);
 void pm2_add_log(struct pm2 *p);
+/* Returns true if the app has an out_file, and names no place for standard error. */
+bool pm2_has_only_out_file(struct pm2 *p);
 
 /* pm2_times.c */
 void pm2_add_times(struct pm2 *p);

@@ -320,11 +320,27 @@ add_log_type(struct pm2 *p)
 	    "and app_name");
 }
 
-void
-pm2_add_log(struct pm2 *p)
+/* Returns NULL unless log_file names a place. */
+static const char *
+get_combined_log(struct pm2 *p)
 {
 	const char *both =
 	    json_is_string(pm2_get(p, "log_file")) ? pm2_get_text(p, "log_file") : NULL;
+
+	return is_nowhere(both) ? NULL : both;
+}
+
+bool
+pm2_has_only_out_file(struct pm2 *p)
+{
+	return pm2_is_true(pm2_get(p, "out_file")) && !pm2_is_true(pm2_get(p, "error_file")) &&
+	       !get_combined_log(p);
+}
+
+void
+pm2_add_log(struct pm2 *p)
+{
+	const char *both = get_combined_log(p);
 	const char *out = pm2_get_text(p, "out_file"), *err = pm2_get_text(p, "error_file");
 
 	if (p->im->is_runtime)
@@ -336,7 +352,7 @@ pm2_add_log(struct pm2 *p)
 		return;
 	}
 	add_log_type(p);
-	if (both && !is_nowhere(both)) {
+	if (both) {
 		add_combined_log(p, both, out, err);
 		return;
 	}

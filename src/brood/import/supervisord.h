@@ -89,7 +89,8 @@ enum log_target { LOG_AUTO, LOG_NONE, LOG_STANDARD, LOG_SYSLOG, LOG_FILE };
 enum log_target sup_log_target(struct sup *s, const char *key, struct str *path);
 /* Writes log for the path in key, log_err for err_path, and their rotation. Either path may be NULL. */
 void sup_log_to(struct sup *s, const char *key, const char *path, const char *err_path);
-void sup_add_log(struct sup *s);
+/* Returns true if the program names no place for standard error, and does not redirect it. */
+bool sup_add_log(struct sup *s);
 void sup_add_socket(struct sup *s);
 
 /* supervisord_keys.c */
