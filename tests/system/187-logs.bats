@@ -340,6 +340,30 @@ end_followers() {
 	end_followers
 }
 
+@test "a follower that is behind at the master's exit reads the rest from the files, or counts it" {
+	{
+		add_burst text 'seq 30000' "log = file:$T/text.log"
+		add_burst raw 'seq 30000' "log = file:$T/raw.log" 'log_lines = raw'
+		add_burst none 'seq 30000' 'log = none'
+	} | write_conf
+	start_master
+	for app in text raw none; do
+		retry_until 20 last_is "$app" waiting
+		follow_late "$app" "$app"
+	done
+	touch go
+	for app in text raw none; do
+		retry_until 60 last_is "$app" 30000
+	done
+	stop_master
+	kill -CONT "${FOLLOWERS[@]}"
+	wait "${FOLLOWERS[@]}"
+	diff <(numbers < text) <(echo waiting; seq 30000)
+	diff <(numbers < raw) <(echo waiting; seq 30000)
+	ends_with none 30000
+	[ $(($(awk '/ lines lost$/ { n += $2 } END { print n + 0 }' none.err) + $(wc -l < none))) = 30001 ]
+}
+
 @test "logs and why read bare lines that the master has forgotten" {
 	printf 'from an earlier run\n' > "$T/web.log"
 	add_burst web 'seq 12000; echo "ERROR no stock"; seq 12001 20000' "log = file:$T/web.log" 'log_lines = raw' | write_conf

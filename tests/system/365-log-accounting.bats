@@ -206,6 +206,31 @@ job() {
 	touch fast
 }
 
+@test "brood shutdown fails if the master gives up its last lines" {
+	numbers_conf 1500
+	start_master_into perl slow.pl 100 10
+	retry_until 60 has_workers 2
+	kill -STOP "$READER"
+	run -74 ctl shutdown
+	[[ $output == *'its last log lines were lost'* ]]
+	reap_master
+	[ "$MASTER_EXIT" = 74 ]
+	touch fast
+	kill -CONT "$READER"
+}
+
+@test "brood shutdown does not report success while the master is writing its last lines" {
+	numbers_conf 1500
+	start_master_into perl slow.pl 100 10
+	retry_until 60 has_workers 2
+	run -124 ctl shutdown --timeout 3s
+	touch fast
+	wait "$READER"
+	reap_master
+	[ "$MASTER_EXIT" = 0 ]
+	perl account.pl < out
+}
+
 find_writer() {
 	pgrep -P "$MASTER" -f "log writer $T/$1"
 }

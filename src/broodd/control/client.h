@@ -85,6 +85,7 @@ struct client {
 	pid_t attached_pid;
 	bool touched;			/* clients_flush() has to look at this client */
 	bool eof;			/* the client sends nothing more, but may wait for an answer */
+	bool awaits_exit;		/* it has asked for a shutdown */
 	bool ending;			/* close the client when out is written */
 };
 
@@ -160,6 +161,9 @@ void follow_on_event(struct client *c, const struct journal_event *e, const json
 void follow_tell_lost(struct client *c);
 /* Does that for lost lines even if c has no room, because another master would not know of them. */
 void follow_catch_up(struct client *c);
+/* At the master's exit: shortens a follower's unsent output, so that its socket can take all of it. What is left out
+ * is reported as lost. */
+void follow_wind_up(struct client *c);
 /* Subscribes to the lines of workers while any client follows them, or a step is running. */
 void follow_update_watch(struct control *ctl);
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -293,6 +294,39 @@ control_init(struct loop *l, const struct control_host *host, gid_t gid, struct 
 	if (err < 0)
 		control_done(l);
 	return err;
+}
+
+void
+control_wind_up(struct loop *l, struct farewell *ret)
+{
+	struct client *c;
+
+	if (!l->control)
+		return;
+	clients_flush(l->control);
+	DL_FOREACH (l->control->clients, c) {
+		follow_wind_up(c);
+		/* Without memory or a descriptor, the client only sees the connection end. */
+		if (c->awaits_exit && c->out.len == 0 && ARRAY_RESIZE(ret->fds, ret->len + 1) == 0)
+			ret->fds[ret->len++] = fcntl(c->fd, F_DUPFD_CLOEXEC, 0);
+	}
+}
+
+void
+control_send_farewell(struct farewell *f, int exit_code, bool has_lost_lines)
+{
+	struct str line = {0};
+
+	rpc_add_notification(
+	    &line, "exit", json_pack("{s:i, s:b}", "code", exit_code, "lost_lines", has_lost_lines));
+	for (size_t i = 0; i < f->len; i++) {
+		if (f->fds[i] >= 0 && !str_failed(&line))
+			(void)send(f->fds[i], line.data, line.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+		fd_close(&f->fds[i]);
+	}
+	str_free(&line);
+	mem_free(f->fds);
+	*f = (struct farewell){0};
 }
 
 void

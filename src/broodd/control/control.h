@@ -46,11 +46,22 @@ struct control_host {
 	void (*on_step_line)(struct loop *l, const char *app, const struct line_record *rec);
 };
 
+/* The connections of clients that wait for a shutdown. They stay open until the logs have their last lines. */
+struct farewell {
+	int *fds;
+	size_t len;
+};
+
 /* Listens on RUN_DIR/NAME.sock. Members of the group gid are operators; (gid_t)-1 admits only the
  * owner and root. host must outlive the control socket. Returns 0, or a negative errno with e. A master that
  * takes over from another one goes on without a socket, and control_check_socket() makes it. */
 int control_init(struct loop *l, const struct control_host *host, gid_t gid, struct err *e);
 void control_done(struct loop *l);
+/* Call this before control_done() when the master exits. Tells followers what they are going to miss, and fills ret,
+ * which starts as zero. */
+void control_wind_up(struct loop *l, struct farewell *ret);
+/* Sends the notification `exit`, closes the connections, and frees f's memory. This never blocks. */
+void control_send_farewell(struct farewell *f, int exit_code, bool has_lost_lines);
 /* For another master: the listening socket and the clients. control_init() takes over the socket if
  * options.inherited has it, and control_load() the clients, when the master is ready to answer them. */
 json_t *control_save(const struct loop *l);

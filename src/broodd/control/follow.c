@@ -6,11 +6,14 @@
 #include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <time.h>
 #include <utlist.h>
 
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "broodd/api/json.h"
@@ -18,12 +21,16 @@
 #include "broodd/control/control.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/api/journal.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/lines.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 #include "broodd/launch/logorigin.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
+
+/* At the master's exit, a follower gets this much of its unsent output, and as much of the newest lines. */
+#define LAST_BYTES (64 * 1024)
 
 /* The lines of one app that a follower has lost since it was last told. */
 struct follow_gap {
@@ -465,8 +472,8 @@ tell_lost(struct client *c, const char *what, uint64_t lines, json_t *files)
 
 /* Sends the newest of the lines that a follower has missed, as far as the master still has them. Otherwise it would
  * not see the end of a burst before the next line comes. */
-void
-follow_catch_up(struct client *c)
+static void
+catch_up(struct client *c, size_t room)
 {
 	struct follow *f = &c->logs;
 	struct history h = {.loser = f};
@@ -476,7 +483,7 @@ follow_catch_up(struct client *c)
 	if (f->lost == 0)
 		return;
 	history_collect(&h, c->control->loop, f->app, f->slot, f->lost);
-	sent = history_write(&h, f->lost, CLIENT_FOLLOW_BYTES / 2, f->color, &lines);
+	sent = history_write(&h, f->lost, room, f->color, &lines);
 	for (size_t i = h.len - sent; i < h.len; i++) {
 		struct follow_gap *gap = find_gap(f, h.lines[i].app);
 
@@ -493,14 +500,114 @@ follow_catch_up(struct client *c)
 }
 
 void
+follow_catch_up(struct client *c)
+{
+	catch_up(c, CLIENT_FOLLOW_BYTES / 2);
+}
+
+static void
+tell_lost_events(struct client *c)
+{
+	if (c->events.lost > 0)
+		tell_lost(c, "event", c->events.lost, NULL);
+	c->events.lost = 0;
+}
+
+void
 follow_tell_lost(struct client *c)
 {
 	if (c->out.len > CLIENT_FOLLOW_BYTES / 2)
 		return;
 	follow_catch_up(c);
-	if (c->events.lost > 0)
-		tell_lost(c, "event", c->events.lost, NULL);
-	c->events.lost = 0;
+	tell_lost_events(c);
+}
+
+/* Reports the lost lines without sending any of them, because later lines have been lost or queued. */
+static void
+close_gap(struct client *c)
+{
+	if (c->logs.lost > 0)
+		tell_lost(c, "log", c->logs.lost, gaps_to_json(c));
+	c->logs.lost = c->logs.gaps_len = 0;
+}
+
+/* Counts the result of line_to_json() as lost. Returns false if line is something else. */
+static bool
+lose_queued_line(struct follow *f, json_t *line)
+{
+	const char *app, *stream, *time, *fraction;
+	struct tm tm = {0};
+	json_int_t seq;
+
+	if (json_unpack(line, "{s:I, s:s, s:s, s:s}", "seq", &seq, "time", &time, "app", &app,
+	        "stream", &stream) < 0)
+		return false;
+	fraction = strptime(time, "%Y-%m-%dT%H:%M:%S.", &tm);
+	if (!fraction)
+		return false;
+	lose_line(f, app,
+	    &(struct line_record){.seq = (uint64_t)seq,
+	        .wall_ms = (uint64_t)timegm(&tm) * 1000 + strtoul(fraction, NULL, 10),
+	        .is_stderr = strcmp(stream, "err") == 0});
+	return true;
+}
+
+/* Counts a line of c->out as lost. Returns false if it has to be sent: it is neither a log line nor an event, or
+ * its beginning has been sent. */
+static bool
+lose_queued(struct client *c, const char *text, size_t len)
+{
+	json_t *message = jsonparse(text, len, JSON_REJECT_DUPLICATES, NULL);
+	const char *method = json_string_value(json_object_get(message, "method"));
+	bool is_event = method && strcmp(method, "event") == 0;
+	bool is_line = method && strcmp(method, "log") == 0 &&
+	               lose_queued_line(&c->logs, json_object_get(message, "params"));
+
+	c->events.lost += is_event;
+	json_decref(message);
+	return is_event || is_line;
+}
+
+/* Takes the log lines and events out of c->out, and counts them as lost. */
+static void
+take_back_queue(struct client *c)
+{
+	struct follow later = c->logs;
+	struct str queue = c->out;
+
+	c->out = (struct str){0};
+	c->logs.gaps = NULL;
+	c->logs.lost = c->logs.gaps_len = 0;
+	for (struct line_iter l = line_iter_of(queue.data, queue.len); line_iter_next(&l);) {
+		if (lose_queued(c, l.text, l.len))
+			continue;
+		close_gap(c);
+		str_add_n(&c->out, l.text, l.len + l.has_newline);
+	}
+	str_free(&queue);
+	if (later.lost == 0) {
+		mem_free(later.gaps);
+		return;
+	}
+	close_gap(c);
+	mem_free(c->logs.gaps);
+	c->logs = later;
+}
+
+void
+follow_wind_up(struct client *c)
+{
+	/* Linux cuts this down to twice net.core.wmem_max. By default, that leaves 208K in a socket that was full. */
+	const int room = CLIENT_OUT_BYTES;
+
+	if ((!c->logs.on && !c->events.on) || str_failed(&c->out))
+		return;
+	if (c->out.len > LAST_BYTES)
+		take_back_queue(c);
+	catch_up(c, LAST_BYTES);
+	tell_lost_events(c);
+	(void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
+	client_touch(c);
 }
 
 void

@@ -509,6 +509,12 @@ client_has_closed(const struct client *c)
 	return c->closed;
 }
 
+bool
+client_was_cut_off(const struct client *c)
+{
+	return c->closed && c->reader.len > 0;
+}
+
 /* K8: neither side guesses what the other means. */
 static int
 compare_versions(const json_t *hello, struct failure *f)
