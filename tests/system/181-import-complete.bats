@@ -177,3 +177,70 @@ has_cleaned() {
 	printf '[Socket]\nListenStream=8000\nBindToDevice=lo\n' > a.socket
 	brood import systemd ./a.service | grep -Fx 'listen = 127.0.0.1:8000'
 }
+
+@test "the import refuses a unit that would run unchecked, or without a required command" {
+	echo TOKEN=secret > shared.env
+	for line in ExecStartPost=/bin/register ExecStopPost=/bin/umount UnsetEnvironment=TOKEN; do
+		printf '[Service]\nExecStart=/bin/true\n%s\nEnvironmentFile=%s\n' "$line" "$T/shared.env" > a.service
+		run -78 brood import systemd ./a.service
+		[[ $output == *"a.service:3: brood cannot enforce ${line%=*}="* ]]
+	done
+	printf '[Service]\nExecStart=/bin/true\n' > b.service
+	for line in ConditionHost=primary Conflicts=b.service; do
+		printf '[Unit]\n%s\n[Service]\nExecStart=/bin/true\n' "$line" > a.service
+		run -78 brood import systemd ./a.service ./b.service
+		[[ $output == *"a.service:2: brood cannot enforce ${line%=*}="* ]]
+	done
+}
+
+@test "an imported job is skipped while a condition is not met, and cleans up after a failure" {
+	cat > backup.service <<- END
+		[Unit]
+		ConditionPathExists=!$T/paused
+		ConditionDirectoryNotEmpty=|$T/old data
+		ConditionFileNotEmpty=|$T/data
+		[Service]
+		Type=oneshot
+		WorkingDirectory=$T
+		ExecCondition=/usr/bin/test -e primary
+		ExecStart=/bin/sh -c 'echo run >> runs; test ! -e broken'
+		ExecStopPost=/bin/sh -c 'echo \$SERVICE_RESULT >> runs'
+	END
+	printf '[Timer]\nOnCalendar=yearly\n' > backup.timer
+	brood import systemd ./backup.service -o imported.conf
+	write_conf < imported.conf
+	start_master
+	echo 1 > data
+	touch primary paused
+	ctl run-now backup
+	rm paused data
+	ctl run-now backup
+	echo 1 > data
+	rm primary
+	ctl run-now backup
+	[ ! -e runs ]
+	touch primary
+	ctl run-now backup
+	touch broken
+	run -1 ctl run-now backup
+	[ "$(xargs < runs)" = 'run success run exit-code' ]
+	stop_master
+}
+
+@test "an imported server does not restart while its condition is not met" {
+	printf '%s\n' '[Unit]' "ConditionPathExists=$T/primary" '[Service]' "WorkingDirectory=$T" \
+		Restart=always 'ExecStart=/bin/sh store.sh' > store.service
+	echo 'echo $$ >> starts; exec sleep 1000' > store.sh
+	touch primary
+	brood import systemd ./store.service -o imported.conf
+	write_conf < imported.conf
+	start_master
+	retry_until 20 has_started 1
+	rm primary
+	kill -KILL "$(tail -n 1 starts)"
+	retry_until 20 log_has 'ConditionPathExists=.*primary is not met'
+	has_started 1
+	touch primary
+	retry_until 30 has_started 2
+	stop_master
+}

@@ -294,8 +294,28 @@ static const struct {
     {"ExecStartPre=-/usr/bin/docker rm -f %n\nExecStart=/usr/bin/docker run --name %n nginx",
         "command = sh -c \"{ /usr/bin/docker rm -f shop.service || :; } && exec /usr/bin/docker run --name "
         "shop.service nginx\"\nhandover = after"},
-    {"ExecStart=/bin/x\nExecStartPost=/bin/a\nExecStopPost=/bin/b",
+    {"ExecStart=/bin/x\nExecStartPost=/bin/sleep 1\nExecStopPost=-/bin/b",
         "note ExecStartPost\nnote ExecStopPost"},
+    {"Type=oneshot\nExecStart=/bin/x\nExecStopPost=/bin/b", "notes 0"},
+    {"[Unit]\nAssertPathExists=/x\n[Service]\nExecStart=/bin/x\nRestart=always",
+        "release = sh -c \"{ test -e /x || { echo 'AssertPathExists=/x is not met' >&2; exit 1; }; }\"\n"
+        "release_rerun = yes\nnotes 0"},
+    {"[Unit]\nConditionPathExists=/x\nConditionACPower=\n[Service]\nExecStart=/bin/x",
+        "!release_rerun = yes"},
+    {"[Unit]\nConditionPathExists=|/x\nConditionACPower=|true\n[Service]\nExecStart=/bin/x",
+        "!release_rerun = yes\nnote ConditionPathExists"},
+    {"[Unit]\nConflicts=rival.service\n[Service]\nExecStart=/bin/x", "note Conflicts"},
+    {"ExecStart=/bin/x\nUnsetEnvironment=LANG", "note UnsetEnvironment"},
+
+    /* a shell that reads the variables of a file */
+    {"EnvironmentFile=/etc/shop\nEnvironment=\"ARGS=-cp lib/*\"\nExecStart=/bin/x $ARGS",
+        "command = sh -c \"set -f; exec /bin/x $ARGS\""},
+    {"EnvironmentFile=/etc/shop\nEnvironment=\"ARGS=-n 'a b'\"\nExecStart=/bin/sh -c '/bin/x ${ARGS}'",
+        "command = /bin/x -n \"a b\""},
+    {"Type=forking\nEnvironmentFile=/etc/shop\nExecStart=/bin/nginx $MORE",
+        "command = sh -c \"exec /bin/nginx $MORE -g 'daemon off;'\""},
+    {"Type=forking\nEnvironmentFile=/etc/shop\nExecStart=/bin/x --daemon $MORE",
+        "command = sh -c \"exec /bin/x $MORE\""},
     {"ExecStart=/bin/x\nRestart=always\nExecReload=/bin/kill -HUP $MAINPID", "notes 0"},
     {"ExecStart=/bin/x\nExecReload=/bin/x reload", "note ExecReload"},
 
@@ -381,6 +401,14 @@ static const struct {
     {"ExecStart=/bin/x\nRestart=on-failure\nSuccessExitStatus=143 SIGKILL",
         "no_restart_codes = 143\nnote SuccessExitStatus"},
     {"ExecStart=/bin/x\nRestart=always\nRestartPreventExitStatus=2 3", "no_restart_codes = 2,3"},
+    {"ExecStart=/bin/x\nRestart=always\nRestartPreventExitStatus=CONFIG NOTCONFIGURED",
+        "no_restart_codes = 6,78\nnotes 0"},
+    {"ExecStart=/bin/x\nRestart=on-success\nSuccessExitStatus=3",
+        "restart = always\nno_restart_codes = 1,2,4-255"},
+    {"ExecStart=/bin/x\nRestartForceExitStatus=TEMPFAIL",
+        "restart = on-failure\nno_restart_codes = 1-74,76-255\nnotes 0"},
+    {"ExecStart=/bin/x\nRestart=on-failure\nSuccessExitStatus=3 4\nRestartForceExitStatus=0 3",
+        "restart = always\nno_restart_codes = 4\nnotes 0"},
     {"[Unit]\nStartLimitIntervalSec=0\n[Service]\nExecStart=/bin/x\nRestart=always",
         "restart_limit = none"},
     {"[Unit]\nStartLimitIntervalSec=60\nStartLimitBurst=3\n[Service]\nExecStart=/bin/x\nRestart=always",
@@ -421,8 +449,8 @@ static const struct {
 
     /* the rest */
     {"[Unit]\nDescription=Shop %p\nAfter=network.target postgresql.service\nOnFailure=a.service\n"
-     "ConditionPathExists=/x\n[Service]\nExecStart=/bin/x",
-        "# Shop shop\nnote After\nnote OnFailure\nnote ConditionPathExists"},
+     "ConditionACPower=true\n[Service]\nExecStart=/bin/x",
+        "# Shop shop\nnote After\nnote OnFailure\nnote ConditionACPower"},
 };
 
 START_TEST(each_key_of_a_service_has_its_place)

@@ -33,6 +33,7 @@ src_brood_import_libimport_a_SOURCES = \
 	src/brood/import/supervisord_value.c \
 	src/brood/import/systemd.c \
 	src/brood/import/systemd.h \
+	src/brood/import/systemd_condition.c \
 	src/brood/import/systemd_env.c \
 	src/brood/import/systemd_exec.c \
 	src/brood/import/systemd_left.c \

@@ -746,14 +746,13 @@ refuse_empty(const struct import *im, struct err *e)
 int
 import_systemd(struct import *im, const struct words *files, struct err *e)
 {
-	struct sd s = {.im = im};
+	struct sd s = {.im = im, .e = e};
 	int r = take_files(&s, files, e);
 
 	for (size_t i = 0; r == 0 && i < s.services_len && !im->draft.failed; i++) {
 		s.now = s.services[i];
-		r = sd_check_confinement(&s, e);
-		if (r == 0)
-			sd_add_service(&s);
+		sd_add_service(&s);
+		r = s.refusal;
 	}
 	if (r == 0 && !im->draft.failed)
 		add_order(&s);

@@ -13,6 +13,10 @@
 #include "brood/import/import.h"
 #include "brood/import/systemd_unit.h"
 
+#define SD_READY_FD "9" /* the highest descriptor that every shell can redirect */
+/* Ends a oneshot that remains active. brood stops what an exited worker leaves behind, so the worker must stay. */
+#define SD_REMAIN "echo >&" SD_READY_FD " && exec /bin/sleep infinity"
+
 /* A service with the units beside it. */
 struct service {
 	char *name; /* "shop@8001.service" */
@@ -36,6 +40,8 @@ struct sd {
 	struct import *im;
 	struct service **services;
 	size_t services_len;
+	int refusal; /* 0, or -EINVAL after sd_refuse() */
+	struct err *e; /* gets the reason for that */
 	/* the service at hand */
 	struct service *now;
 	struct about at;
@@ -46,6 +52,7 @@ struct sd {
 	struct words only; /* the words of `before` if that is one plain command */
 	struct words writable; /* paths for sandbox_write */
 	bool clears; /* a line of `before` ends what an earlier start has left */
+	bool has_cleanup; /* a line of `before` sets a trap, so the shell has to outlive the job */
 	bool has_unread_file; /* in_files may be incomplete */
 	bool is_oneshot;
 	bool remains; /* a oneshot whose worker stays after its commands, for RemainAfterExit= */
@@ -104,6 +111,8 @@ bool sd_parse_size(const char *text, unsigned long long *ret);
 void sd_add_environment(struct sd *s);
 /* The value, or NULL. *ret_changes: a file has it, which may say something else at the next start. */
 const char *sd_variable(const struct sd *s, const char *name, bool *ret_changes);
+/* Returns true if Environment= sets the variable, and no file does at present. */
+bool sd_is_default(const struct sd *s, const char *name);
 
 /* --- commands (systemd_exec.c) ------------------------------------------------------------------- */
 
@@ -113,6 +122,7 @@ struct command {
 	struct words words; /* without variables, or for a shell: sh -c ... */
 	char *script; /* the same as a line for a shell */
 	bool may_fail, is_privileged, is_shell;
+	bool has_pattern; /* a variable that the shell splits has a wildcard in its value */
 	char program[64]; /* its base name */
 };
 
@@ -127,6 +137,13 @@ void sd_free_commands(struct commands *c);
 /* One line for a shell that runs lines one after the other, until one fails. */
 void sd_join_lines(struct sd *s, const struct words *lines, struct str *out);
 
+/* --- conditions (systemd_condition.c) ------------------------------------------------------------ */
+
+/* Adds the conditions and assertions about paths to s->before. has_user: the service has a user of its own. */
+void sd_add_conditions(struct sd *s, bool has_user, bool is_job);
+/* The same for ExecCondition=, which needs the service's variables. */
+void sd_add_exec_conditions(struct sd *s, bool has_user, bool is_job);
+
 /* --- the keys (systemd_service.c, systemd_life.c, systemd_left.c) ---------------------------------- */
 
 void sd_add_service(struct sd *s);
@@ -136,8 +153,10 @@ void sd_add_life(struct sd *s, bool is_job);
 const struct unit_line *sd_find_sandbox(const struct sd *s);
 /* Writes the sandbox keys if there is such a line. directory is the working directory, or NULL. */
 void sd_add_sandbox(struct sd *s, const char *directory);
-/* Returns 0, or -EINVAL with e if the service has a setting that brood lacks, and that is unsafe to drop. */
-int sd_check_confinement(const struct sd *s, struct err *e);
+/* Fails the import because of the line. harm says what would happen without it. The first call counts. */
+void sd_refuse(struct sd *s, const struct unit_line *l, const char *harm);
+/* Calls that for each setting that was not converted, and is unsafe to drop. */
+void sd_refuse_left(struct sd *s, bool is_job);
 /* Accounts for each key of the service, its sockets and its timers that was neither converted nor noted. */
 void sd_note_left(struct sd *s);
 

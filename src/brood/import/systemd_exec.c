@@ -79,6 +79,7 @@ split_variable(struct expansion *x, const char *name)
 		add_word(x, "");
 		str_addf(&x->script, "$%s", name);
 		x->command->is_shell = true;
+		x->command->has_pattern |= strpbrk(value, "*?[") != NULL;
 		return;
 	}
 	/* A shell would leave the quotes in. */
@@ -109,6 +110,9 @@ is_safe_in_script(const struct expansion *x, const char *name, size_t len)
 	bool changes;
 	const char *value = copy ? sd_variable(x->s, copy, &changes) : NULL;
 
+	/* A default from Environment= may be a piece of shell code, which only substitution keeps working. */
+	if (value && sd_is_default(x->s, copy))
+		changes = false;
 	x->s->im->draft.failed |= !copy;
 	mem_free(copy);
 	return value && (changes || !strpbrk(value, "\"'\\$`*?[;&|<>()#~"));
@@ -134,6 +138,7 @@ expand_word(struct expansion *x, const char *text)
 
 			x->needs_shell = false;
 			value = look_up(x, text + 2, len - 3);
+			x->needs_shell &= !x->is_script;
 			str_add(&x->word, value);
 			if (x->needs_shell)
 				str_add_n(&x->quoted, text, len);
@@ -235,8 +240,9 @@ give_to_shell(struct sd *s, struct command *c)
 {
 	struct str script = {0};
 
-	/* Without file name patterns, which systemd does not know. */
-	str_addf(&script, "%sexec %s", strpbrk(c->script, "*?[") ? "set -f; " : "", c->script);
+	/* systemd does not expand file name patterns. */
+	str_addf(&script, "%sexec %s",
+	    c->has_pattern || strpbrk(c->script, "*?[") ? "set -f; " : "", c->script);
 	s->im->draft.failed |= str_failed(&script);
 	words_free(&c->words);
 	words_add(&c->words, "sh");

@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 
 #include "lib/util/units.h"
 #include "brood/import/systemd.h"
@@ -19,7 +20,7 @@
 #define MEMORY_LEAST     (1024 * 1024)
 #define MEMORY_MOST      (1ull << 40)
 #define NOFILE_MOST      (1ull << 30)
-#define CODES_MAX        64
+#define CODES            256
 
 static bool
 is(const struct unit_line *l, const char *value)
@@ -269,31 +270,94 @@ add_stop(struct sd *s, bool is_job)
 
 /* --- restart ------------------------------------------------------------------------------- */
 
-/* Appends the exit codes of a line. Names and signals are left out, and noted. */
-static void
-add_codes(struct sd *s, const char *key, struct str *out)
+/* Returns the exit code that a word stands for in systemd.exec(5), or -1. */
+static int
+parse_code(const char *word)
+{
+	static const char *const lsb[] = {"SUCCESS", "FAILURE", "INVALIDARGUMENT", "NOTIMPLEMENTED",
+	    "NOPERMISSION", "NOTINSTALLED", "NOTCONFIGURED", "NOTRUNNING"};
+	static const char *const bsd[] = {"USAGE", "DATAERR", "NOINPUT", "NOUSER", "NOHOST",
+	    "UNAVAILABLE", "SOFTWARE", "OSERR", "OSFILE", "CANTCREAT", "IOERR", "TEMPFAIL",
+	    "PROTOCOL", "NOPERM", "CONFIG"};
+	uint64_t code;
+
+	for (size_t i = 0; i < sizeof(lsb) / sizeof(lsb[0]); i++)
+		if (strcmp(word, lsb[i]) == 0)
+			return (int)i;
+	for (size_t i = 0; i < sizeof(bsd) / sizeof(bsd[0]); i++)
+		if (strcmp(word, bsd[i]) == 0)
+			return EX_USAGE + (int)i;
+	return units_parse_uint(word, CODES - 1, &code) == 0 ? (int)code : -1;
+}
+
+/* Sets codes[N] to value for each exit code of the key, and returns true if there was one. Signals are noted. */
+static bool
+set_codes(struct sd *s, const char *key, bool value, bool codes[CODES])
 {
 	const struct unit *u = &s->now->unit;
-	size_t n = 0;
+	bool has_code = false;
 
 	for (const struct unit_line *l = NULL; (l = unit_next(u, "Service", key, l));) {
 		struct words w = {0};
 
 		(void)sd_words(s, u, l, &w);
-		for (size_t i = 0; i < w.len && n < CODES_MAX; i++) {
-			unsigned long code = strtoul(w.items[i], NULL, 10);
+		for (size_t i = 0; i < w.len; i++) {
+			int code = parse_code(w.items[i]);
 
-			if (strspn(w.items[i], "0123456789") != strlen(w.items[i]) || code > 255)
-				NOTE(s, l, "add the numeric exit code to no_restart_codes",
-				    "\"%.40s\" was skipped: brood supports only numeric exit codes",
+			if (code < 0)
+				NOTE(s, l, "have the program exit with a code instead",
+				    "\"%.40s\" was skipped: brood treats every fatal signal as a failure",
 				    w.items[i]);
-			else {
-				str_addf(out, "%s%lu", out->len ? "," : "", code);
-				n++;
-			}
+			else
+				codes[code] = value;
+			has_code |= code >= 0;
 		}
 		words_free(&w);
 	}
+	return has_code;
+}
+
+static void
+set_failure_codes(bool codes[CODES])
+{
+	for (size_t i = 1; i < CODES; i++)
+		codes[i] = true;
+}
+
+/* "2,3,64-78" */
+static void
+format_codes(const bool codes[CODES], struct str *out)
+{
+	for (size_t first = 0; first < CODES; first++) {
+		size_t last = first;
+
+		if (!codes[first])
+			continue;
+		while (last + 1 < CODES && codes[last + 1])
+			last++;
+		str_addf(out, "%s%zu", out->len ? "," : "", first);
+		if (last > first + 1) {
+			str_addf(out, "-%zu", last);
+			first = last;
+		}
+	}
+}
+
+/* Applies RestartForceExitStatus= to a value of the key restart and its final codes. Returns the new value. */
+static const char *
+force_restarts(struct sd *s, const char *restart, bool is_job, bool final[CODES])
+{
+	bool forced[CODES] = {false};
+
+	if (!set_codes(s, "RestartForceExitStatus", true, forced))
+		return restart;
+	if (strcmp(restart, "never") == 0) {
+		set_failure_codes(final);
+		restart = "on-failure";
+	}
+	for (size_t i = 0; i < CODES; i++)
+		final[i] &= !forced[i];
+	return forced[0] && !is_job ? "always" : restart;
 }
 
 static void
@@ -328,27 +392,27 @@ add_restart(struct sd *s, bool is_job)
 	const struct unit_line *l = sd_get(s, "Restart"), *start = sd_get(s, "ExecStart");
 	const char *how = l ? str_text(&l->value) : "no", *ours = "always";
 	const char *from = l ? sd_from(s, l) : "Restart=no is systemd's default";
+	bool final[CODES] = {false}; /* the exit codes that prevent a restart */
 	struct str codes = {0};
 
-	add_codes(s, "RestartPreventExitStatus", &codes);
 	if (strcmp(how, "on-failure") == 0) {
 		ours = "on-failure";
-		add_codes(s, "SuccessExitStatus", &codes);
+		(void)set_codes(s, "SuccessExitStatus", true, final);
 		/* With "-", no exit code is a failure. */
-		if (start && word_begins(str_text(&start->value), "-")) {
-			str_reset(&codes);
-			str_add(&codes, "1-255");
-		}
+		if (start && word_begins(str_text(&start->value), "-"))
+			set_failure_codes(final);
 	} else if (strcmp(how, "on-abnormal") == 0 || strcmp(how, "on-abort") == 0 ||
 	           strcmp(how, "on-watchdog") == 0) {
 		ours = "on-failure";
-		str_reset(&codes);
-		str_add(&codes, "1-255");
-	} else if (strcmp(how, "no") == 0)
+		set_failure_codes(final);
+	} else if (strcmp(how, "no") == 0) {
 		ours = "never";
-	else if (strcmp(how, "on-success") == 0)
-		NOTE(s, l, "set restart = never if it must stay down after a failure",
-		    "brood also restarts it after a failure");
+	} else if (strcmp(how, "on-success") == 0) {
+		set_failure_codes(final);
+		(void)set_codes(s, "SuccessExitStatus", false, final);
+		NOTE(s, l, "set restart = never if it must stay down then",
+		    "brood also restarts it after a fatal signal");
+	}
 	/* A unit that remains active after a clean exit has no reason to restart. */
 	if (strcmp(how, "always") == 0 && !is_job &&
 	    sd_is_true(sd_get(s, "RemainAfterExit"), false)) {
@@ -363,6 +427,9 @@ add_restart(struct sd *s, bool is_job)
 	}
 	if (is_job && strcmp(ours, "always") == 0)
 		ours = "never";
+	ours = force_restarts(s, ours, is_job, final);
+	(void)set_codes(s, "RestartPreventExitStatus", true, final);
+	format_codes(final, &codes);
 	KEY(s, from, "restart", "%s", ours);
 	if (codes.len > 0 && strcmp(ours, "never") != 0)
 		KEY(s, "exit codes that prevent a restart", "no_restart_codes", "%s",
