@@ -91,3 +91,64 @@ outlasts_websocket() {
 		brood delete web
 	done
 }
+
+# Two clients take turns, so the app always has a request in flight.
+reload_under_load() {
+	local old
+
+	cat > slow.js <<- 'END'
+		require('http').createServer((request, response) => setTimeout(() => response.end('ok'), 200))
+			.listen(process.argv[2]);
+	END
+	cat > clients.js <<- 'END'
+		const fs = require('fs'), to = process.argv[2];
+		const ask = () => require('http').get({agent: false, ...isNaN(to) ? {socketPath: to} :
+		    {host: '127.0.0.1', port: to}}, (response) => {
+			response.resume();
+			fs.writeFileSync('answered', '');
+			if (!fs.existsSync('enough'))
+				ask();
+		});
+
+		[0, 100].forEach((ms) => setTimeout(ask, ms));
+	END
+	brood delete web
+	brood start -a web --single --set stop_timeout=1h -- node slow.js "$1"
+	old=$(slot_pid 0)
+	spawn node clients.js "$1"
+	retry_until 20 test -e answered
+	ctl reload --no-wait
+	retry_until 60 ended "$old"
+	touch enough
+	wait "$SPAWNED"
+}
+
+@test "a busy app on a UNIX socket loses no request in a reload" {
+	reload_under_load "$T/web.sock"
+}
+
+@test "a busy app on an unsteered port loses no request in a reload" {
+	export BROOD_STEER_SWAP=no
+	reload_under_load "$PORT"
+}
+
+@test "without interception, it stays a cluster worker, so that the master holds its port" {
+	need_facility users
+	need setpriv
+	open_to_all
+	mkdir nobody
+	chown 65534 nobody
+	free_port
+	cat > role.js <<- END
+		require('http').createServer((request, response) => response.end(String(require('cluster').isWorker)))
+			.listen($PORT, '127.0.0.1');
+	END
+	printf '%s\n' '[master]' "run_dir = $T/nobody" '[app:web]' "command = node $T/role.js" \
+		'mode = single' 'no_new_privs = no' > nobody.conf
+	chmod 0644 nobody.conf role.js
+	spawn setpriv --reuid 65534 --regid 65534 --clear-groups broodd -c "$T/nobody.conf"
+	retry_until 30 answers "$PORT"
+	[ "$(get /)" = true ]
+	kill "$SPAWNED"
+	wait "$SPAWNED"
+}
