@@ -44,7 +44,7 @@ struct suspect {
 };
 
 static const struct suspect suspects[] = {
-    {"a good release is refused"},
+    {"a good release is refused", .is_bad = false},
     {"a release that answers 500 is deployed", .is_bad = true, .errs_s = FOREVER_S},
     {"a release that answers 503 is deployed", .is_bad = true, .errs_s = FOREVER_S, .is_503 = true},
     {"a release that answers 500 is deployed in place", .is_bad = true, .errs_s = FOREVER_S,
