@@ -459,6 +459,28 @@ has_two() {
 	brood shutdown
 	run -0 "${isolated[@]}" brood start shop
 	[[ $output == *127.0.0.1:8080* && $output != *:3000* ]]
+
+	brood stop shop
+	brood reload shop
+	brood shutdown
+	run -0 "${isolated[@]}" brood start shop
+	[[ $output == *127.0.0.1:8080* && $output != *:3000* ]]
+	brood shutdown
+}
+
+@test "a stopped app does not start elsewhere if another program has taken its offered port" {
+	NAME=shop
+	brood start -a shop -n 1 --set "offer=127.0.0.1:$PORT" -- badworker
+	answers "$PORT"
+	brood stop shop
+	spawn python3 -m http.server -b 127.0.0.1 "$PORT"
+	retry_until 20 answers "$PORT"
+	run_failing brood start shop
+	[[ $output == *offer*"$PORT"*"in use"* ]]
+	kill "$SPAWNED"
+	retry_until 20 ended "$SPAWNED"
+	brood start shop
+	answers "$PORT"
 	brood shutdown
 }
 
