@@ -257,8 +257,10 @@ void mode_note_choices(const struct load *l, struct conf_app *app);
 const char *olddefaults_get(const struct conf_app *app, const struct key *key);
 /* Gives the keys that are not written their old defaults. */
 void olddefaults_set(struct load *l, struct conf_app *app);
-/* Returns true if the key's default has changed from this value. */
-bool olddefaults_is_old(const struct key *key, const char *value);
+/* Returns true if the key's default has changed, and a stored app has this value whether it was written or not. */
+bool olddefaults_may_be_default(const struct conf_app *app, const struct key *key, const char *value);
+/* Returns the part of a printed value that 0.9.1 has printed for it, such as WEB_CONCURRENCY's number alone. */
+const char *olddefaults_respell(const struct key *key, const char *value);
 /* Returns true if the key's default has changed, and the user did not choose the app's value. Comparisons skip such a
  * key. Otherwise the first deploy after an upgrade would restart a database, and use up the previous release. */
 bool olddefaults_is_left_to_brood(

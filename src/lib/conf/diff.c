@@ -21,6 +21,16 @@ same_env(const struct conf_app *a, const struct conf_app *b)
 	return true;
 }
 
+static bool
+is_same_but_for_defaults(const struct key *key, const struct conf_app *a, const char *a_value,
+    const struct conf_app *b, const char *b_value)
+{
+	if (strcmp(olddefaults_respell(key, a_value), olddefaults_respell(key, b_value)) == 0)
+		return true;
+	return olddefaults_is_left_to_brood(a, key, a_value) &&
+	       olddefaults_is_left_to_brood(b, key, b_value);
+}
+
 /* Without memory a key counts as different: a reload too many is harmless. */
 static bool
 same_key(const struct key *key, const struct conf_app *a, const struct conf_app *b)
@@ -32,8 +42,7 @@ same_key(const struct key *key, const struct conf_app *a, const struct conf_app 
 	key->type->print(key, b, &other);
 	same = strcmp(str_text(&one), str_text(&other)) == 0;
 	if (!same && a->has_old_defaults != b->has_old_defaults)
-		same = olddefaults_is_left_to_brood(a, key, str_text(&one)) &&
-		       olddefaults_is_left_to_brood(b, key, str_text(&other));
+		same = is_same_but_for_defaults(key, a, str_text(&one), b, str_text(&other));
 	same = same && !str_failed(&one) && !str_failed(&other);
 	str_free(&one);
 	str_free(&other);
@@ -50,10 +59,10 @@ conf_add_identity(const struct conf_app *app, struct str *out)
 			continue;
 		str_reset(&value);
 		key->type->print(key, app, &value);
-		/* In what 0.9.1 has stored, an old default looks the same whether it was written or not. */
-		if (!olddefaults_is_old(key, str_text(&value)) &&
+		if (!olddefaults_may_be_default(app, key, str_text(&value)) &&
 		    !olddefaults_is_left_to_brood(app, key, str_text(&value)))
-			str_addf(out, "%s=%s\n", key->name, str_text(&value));
+			str_addf(out, "%s=%s\n", key->name,
+			    olddefaults_respell(key, str_text(&value)));
 		out->failed |= str_failed(&value);
 	}
 	str_free(&value);

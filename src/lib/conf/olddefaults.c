@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/conf/confparts.h"
+#include "lib/util/words.h"
 
 static const struct {
 	const char *key, *value;
@@ -53,12 +54,28 @@ olddefaults_set(struct load *l, struct conf_app *app)
 	}
 }
 
+/* With listen = none, the default of `workers` is printed as the number that it stands for. */
+static bool
+is_portless_default(const struct conf_app *app, const struct key *key, const char *value)
+{
+	return key->type == &type_workers && app->listen_none && strcmp(value, "1") == 0;
+}
+
 bool
-olddefaults_is_old(const struct key *key, const char *value)
+olddefaults_may_be_default(const struct conf_app *app, const struct key *key, const char *value)
 {
 	const char *old = find_old_default(key);
 
-	return old && strcmp(old, value) == 0;
+	return old && (strcmp(old, value) == 0 || is_portless_default(app, key, value));
+}
+
+const char *
+olddefaults_respell(const struct key *key, const char *value)
+{
+	static const char prefix[] = "infer:";
+
+	return key->type == &type_workers && word_begins(value, prefix) ? value + strlen(prefix)
+	                                                                : value;
 }
 
 bool
@@ -70,7 +87,8 @@ olddefaults_is_left_to_brood(const struct conf_app *app, const struct key *key, 
 		return false;
 	/* Printed text always has `workers`, so only the value can tell. */
 	if (key->type == &type_workers)
-		return strcmp(value, olddefaults_get(app, key)) == 0;
+		return strcmp(value, olddefaults_get(app, key)) == 0 ||
+		       (app->workers_infer && is_portless_default(app, key, value));
 	if (!app_has_key(app, key->name))
 		return true;
 	/* Printed text spells out what the mode implies, so such a key only seems to be written. */
