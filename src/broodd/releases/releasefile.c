@@ -93,7 +93,7 @@ save_app(const struct app *a)
 	    o, "migrated_variables", json_integer((json_int_t)a->migrated_variables));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
 	/* At boot, the number is valid only with the `workers` of the served release. */
-	if (a->scaled && a->generation->workers == a->served->workers)
+	if (a->scaled && generation_has_same_workers(a->generation, a->served))
 		fields_save(o, scale_fields, SCALE_FIELDS,
 		    &(struct app_past){.is_scaled = true, .scale = a->target_len});
 	if (offer.is_known)

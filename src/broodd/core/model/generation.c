@@ -72,6 +72,21 @@ generation_assign(struct core *c, struct generation **at, struct generation *g)
 	generation_unref(c, old);
 }
 
+/* `workers = infer` starts with one worker, but is not `workers = 1`. */
+static unsigned
+count_configured(const struct generation *g)
+{
+	return g->conf->workers_detect && g->conf->workers_infer ? g->shared_workers : g->workers;
+}
+
+bool
+generation_has_same_workers(const struct generation *a, const struct generation *b)
+{
+	return count_configured(a) == count_configured(b) ||
+	       conf_app_upgrades_workers(a->conf, b->conf) ||
+	       conf_app_upgrades_workers(b->conf, a->conf);
+}
+
 bool
 generation_has_served(const struct generation *g)
 {
