@@ -495,6 +495,7 @@ take_file(struct cli *cli)
 	if (target == TARGET_FILE_OR_APP && may_be_app(cli->args[0]))
 		return 0;
 	cli->config = cli->args[0];
+	cli->is_config_operand = true;
 	cli->args_len = 0;
 	return 0;
 }

@@ -32,6 +32,7 @@ struct cli {
 	/* options */
 	const char *instance_name;
 	const char *config;
+	bool is_config_operand; /* it was given without -c */
 	const char *workers;
 	struct string_list counts; /* every -n; workers is the last */
 	bool is_procfile; /* config comes from -f */

@@ -220,7 +220,7 @@ two_users() {
 
 	two_users
 	as "$OWNER" brood deploy
-	for line in deploy 'deploy --dry-run' 'deploy jobs' 'deploy brood.conf' apply start; do
+	for line in deploy 'deploy --dry-run' 'deploy jobs' 'deploy brood.conf' apply 'apply brood.conf' start; do
 		# shellcheck disable=SC2086 # the line has several words
 		run -77 as "$OTHER" brood $line
 		[[ $output == *"sudo -u"*"-c "* ]]

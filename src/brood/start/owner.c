@@ -98,8 +98,10 @@ owner_check_start(const struct cli *cli, const char *file)
 	struct master_search search = {0};
 	struct stat st;
 
+	if (cli->config && !cli->is_config_operand)
+		return CLI_OK;
 	/* broodd explains a missing file. */
-	if (cli->config || stat(file, &st) < 0)
+	if (stat(file, &st) < 0)
 		return CLI_OK;
 	/* Root installs files for other users to run. */
 	if (st.st_uid == 0 || st.st_uid == geteuid())
