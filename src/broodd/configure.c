@@ -465,10 +465,10 @@ configure_warn_of_links(struct loop *l)
 			words_add(&refused, e.text);
 		}
 	}
-	if (has_user) {
+	if (has_user)
 		find_refused_master_log(l, &refused);
+	if (geteuid() == 0)
 		find_refused_files(l, &refused);
-	}
 	for (size_t i = 0; i < refused.len; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL,
 		    "the next start or reload will be refused: %s", refused.items[i]);

@@ -441,3 +441,13 @@ has_one_writer() {
 	is_untouched
 	((flushed && refused))
 }
+
+@test "an upgrade warns of an environment file that root will no longer read" {
+	touch private/env
+	brood start -a web -n 1 -l none --set ready=delay:10ms --env-file private/env -- sleep 1000
+	run -0 brood upgrade -i web
+	[[ $output != *"will be refused"* ]]
+	chown $DEPLOYER private/env
+	run -0 brood upgrade -i web
+	[[ $output == *"will be refused"*"private/env is owned by user $DEPLOYER"* ]]
+}

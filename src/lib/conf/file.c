@@ -214,7 +214,9 @@ add_refusal(struct words *list, const struct conf_app *app, const char *path, co
 {
 	struct str line = {0};
 
-	str_addf(&line, "app %s: %s %s", app->name, path, e->text);
+	if (app)
+		str_addf(&line, "app %s: ", app->name);
+	str_addf(&line, "%s %s", path, e->text);
 	words_add(list, str_text(&line));
 	str_free(&line);
 }
@@ -272,8 +274,11 @@ file_read(const struct conf_source *src, const char *path, bool check_owner,
 	                         : check_kind(&st, e);
 	if (app && src->label && stat(app->directory ? app->directory : ".", &home) == 0)
 		trust.home = &home;
-	if (r == 0 && check_owner && !is_passed_without_name(path, &st))
+	if (r == 0 && check_owner && !is_passed_without_name(path, &st)) {
 		r = check_trust(opened, &st, &trust, &rule, e);
+		if (r == -EPERM && src->refused_links)
+			add_refusal(src->refused_links, app, path, e);
+	}
 	free(located);
 	if (r == 0) {
 		data = mem_alloc((size_t)st.st_size + 1);
