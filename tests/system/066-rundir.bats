@@ -119,6 +119,41 @@ END
 	[ ! -e "$path" ]
 }
 
+has_other_master() {
+	local pid
+
+	pid=$(brood pid) && [ "$pid" != "$1" ]
+}
+
+@test "a restored NOTIFY_SOCKET outlives a killed master" {
+	need python3
+	cat > brood.conf << END
+[app:jobs]
+command = sleep 600
+listen = none
+ready = delay:10ms
+watchdog = 1h
+END
+	brood deploy
+	master=$(brood pid)
+	path=$(tr '\0' '\n' < "/proc/$(brood pid jobs.0)/environ" | sed -n 's/^NOTIFY_SOCKET=//p')
+	keeper=$(pgrep -P "$master" -f 'broodd: keeper')
+	sockets_of_keeper() {
+		find "/proc/$keeper/fd" -lname 'socket:*' | wc -l
+	}
+	keeper_has_more_sockets() {
+		[ "$(sockets_of_keeper)" -gt "$before" ]
+	}
+	before=$(sockets_of_keeper)
+	MASTER=$master remove_dir "$BROOD_RUN_DIR"
+	retry_until 20 is_socket "$path"
+	retry_until 20 keeper_has_more_sockets
+	kill -KILL "$master"
+	retry_until 20 has_other_master "$master"
+	python3 -c 'import socket as s, sys; s.socket(s.AF_UNIX, s.SOCK_DGRAM).sendto(b"WATCHDOG=1", sys.argv[1])' "$path"
+	brood shutdown
+}
+
 @test "no second master starts in the moment when the lock file is gone" {
 	write_conf << END
 [app:job]

@@ -26,7 +26,8 @@ struct start_request {
  * failed. */
 int start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid,
     const char **ret_what);
-/* Recreates the NOTIFY_SOCKET of each running worker if its file was removed from the run directory. */
-void spawner_restore_sockets(struct loop *l);
+/* Recreates the NOTIFY_SOCKET of each running worker if its file was removed from the run directory. Returns
+ * true if the keeper needs a new snapshot. */
+bool spawner_restore_sockets(struct loop *l);
 
 #endif
