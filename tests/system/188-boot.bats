@@ -326,3 +326,16 @@ END
 	brood enable -i bot
 	brood doctor --json | json_holds '[.checks[] | select(.name == "program")] == []'
 }
+
+@test "a boot does not claim that a scaled server runs one copy per CPU" {
+	need node
+	echo "require('http').createServer().listen($PORT, '127.0.0.1')" > web.js
+	printf '[app:web]\ncommand = node web.js\n' > brood.conf
+	run -0 brood deploy
+	[[ $output == *" copies; if"* ]]
+	brood enable
+	brood scale web 1
+	brood shutdown
+	run -0 brood start --all
+	[[ $output == *"1/1 ready"* && $output != *" copies; if"* ]]
+}
