@@ -386,14 +386,6 @@ conf_app_workers(const struct conf_app *app, unsigned cpus)
 }
 
 bool
-conf_app_upgrades_workers(const struct conf_app *old, const struct conf_app *now)
-{
-	bool is_auto = old->workers_auto && old->workers_mul == 1 && old->workers_add == 0;
-
-	return old->has_old_defaults && is_auto && now->workers_infer;
-}
-
-bool
 conf_app_overlaps_at_port(const struct conf_app *app)
 {
 	return app->handover == HANDOVER_BESIDE || app->handover == HANDOVER_INFER;
