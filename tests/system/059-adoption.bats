@@ -144,7 +144,7 @@ has_waited() {
 	kill -KILL "$old"
 	# More attempts than the five that a failing master gets.
 	retry_until 60 has_waited "$keeper" $(($(waits_of "$keeper") + 8))
-	run ! ctl pid
+	run_failing ctl pid
 	answers
 	prlimit --pid "$keeper" --nofile="$limit:"
 	retry_until 20 other_master "$old"
