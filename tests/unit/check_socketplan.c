@@ -66,18 +66,18 @@ static const struct {
 	struct socket_context ctx;
 	enum socket_delivery delivery;
 } deliveries[] = {
-    {{.listen_len = 1}, {TAKE_FDS, true, true, false}, DELIVERY_SECCOMP},
-    {{.listen_len = 1}, {TAKE_FDS, false, true, false}, DELIVERY_INHERITED_PRELOAD},
-    {{.listen_len = 0}, {TAKE_FDS, false, true, false}, DELIVERY_INHERITED},
-    {{.listen_len = 1}, {TAKE_FDS, false, false, false}, DELIVERY_INHERITED},
-    {{.listen_len = 1}, {TAKE_NODE, true, true, false}, DELIVERY_NODE_CLUSTER},
-    {{.take = TAKE_FDS}, {TAKE_FDS, true, true, false}, DELIVERY_INHERITED},
-    {{.take = TAKE_STDIN}, {TAKE_STDIN, true, true, false}, DELIVERY_STDIN},
-    {{.take = TAKE_BIND}, {TAKE_BIND, true, true, false}, DELIVERY_PRELOAD},
-    {{.balance = BALANCE_DISPATCH}, {TAKE_FDS, true, true, false}, DELIVERY_INHERITED},
-    {{.compat = COMPAT_EINHORN}, {TAKE_FDS, true, true, false}, DELIVERY_INHERITED},
-    {{.compat = COMPAT_SERVER_STARTER}, {TAKE_FDS, true, true, false}, DELIVERY_INHERITED},
-    {{.compat = COMPAT_PM2}, {TAKE_FDS, true, true, false}, DELIVERY_SECCOMP},
+    {{.listen_len = 1}, {TAKE_FDS, false, true, true, false}, DELIVERY_SECCOMP},
+    {{.listen_len = 1}, {TAKE_FDS, false, false, true, false}, DELIVERY_INHERITED_PRELOAD},
+    {{.listen_len = 0}, {TAKE_FDS, false, false, true, false}, DELIVERY_INHERITED},
+    {{.listen_len = 1}, {TAKE_FDS, false, false, false, false}, DELIVERY_INHERITED},
+    {{.listen_len = 1}, {TAKE_NODE, false, true, true, false}, DELIVERY_NODE_CLUSTER},
+    {{.take = TAKE_FDS}, {TAKE_FDS, false, true, true, false}, DELIVERY_INHERITED},
+    {{.take = TAKE_STDIN}, {TAKE_STDIN, false, true, true, false}, DELIVERY_STDIN},
+    {{.take = TAKE_BIND}, {TAKE_BIND, false, true, true, false}, DELIVERY_PRELOAD},
+    {{.balance = BALANCE_DISPATCH}, {TAKE_FDS, false, true, true, false}, DELIVERY_INHERITED},
+    {{.compat = COMPAT_EINHORN}, {TAKE_FDS, false, true, true, false}, DELIVERY_INHERITED},
+    {{.compat = COMPAT_SERVER_STARTER}, {TAKE_FDS, false, true, true, false}, DELIVERY_INHERITED},
+    {{.compat = COMPAT_PM2}, {TAKE_FDS, false, true, true, false}, DELIVERY_SECCOMP},
 };
 
 START_TEST(take_and_the_machine_choose_the_delivery)
