@@ -466,6 +466,12 @@ has_two() {
 	run -0 "${isolated[@]}" brood start shop
 	[[ $output == *127.0.0.1:8080* && $output != *:3000* ]]
 	brood shutdown
+
+	for verb in start deploy; do
+		run -0 "${isolated[@]}" brood "$verb" -a shop -- "${server[@]}"
+		[[ $output == *127.0.0.1:8080* && $output != *:3000* ]]
+		brood shutdown
+	done
 }
 
 @test "a stopped app does not start elsewhere if another program has taken its offered port" {
