@@ -136,6 +136,26 @@ END
 	run ! has_event privileges_denied allowed
 }
 
+@test "without root, a node with a file capability finds its modules behind a script" {
+	need_facility users
+	need python3 node
+	open_to_all
+	install -d -m 755 "$T/bin" "$T/lib"
+	install -d -o nobody "$T/own"
+	install -m 755 "$(command -v node)" "$T/bin/node"
+	python3 -c 'import os, struct, sys
+os.setxattr(sys.argv[1], "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))' "$T/bin/node"
+	install -m 644 /dev/null "$T/lib/mine.js"
+	printf '#!/bin/sh\nNODE_PATH=%s node -e "require(\\"mine\\"); console.log(\\"found\\")"\n' "$T/lib" > "$T/start"
+	chmod 755 "$T/start"
+	cd "$T/own"
+	as=(setpriv --reuid=nobody --regid=65534 --clear-groups env -i "PATH=$T/bin:$PATH" "HOME=$T/own"
+		"BROOD_RUN_DIR=$T/own/run" "BROOD_STATE_DIR=$T/own/state")
+	"${as[@]}" "$T/start" || skip "file capabilities have no effect here"
+	run "${as[@]}" timeout 60 brood run --single --set restart=never -- "$T/start"
+	[[ $output == *found* && $output != *'Cannot find module'* ]]
+}
+
 @test "by default, a job can run a setgid program, and only a filter without privileges sets no_new_privs" {
 	need_facility users
 	open_to_all

@@ -176,6 +176,22 @@ prefer_capable_node(const struct launch *la, char **path)
 	}
 }
 
+bool
+binder_runs_capable_node(const struct launch *la)
+{
+	char *path = NULL;
+	struct elf elf;
+	bool is_capable;
+
+	if (find_binary(la, &path, &elf) != 1)
+		return false;
+	if (la->runtimes.wrapped_node)
+		prefer_capable_node(la, &path);
+	is_capable = nodewords_is_node(path) && has_capabilities(la, path);
+	free(path);
+	return is_capable;
+}
+
 void
 binder_warn_of_privileges(struct loop *l, const struct launch *la)
 {

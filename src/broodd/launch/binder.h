@@ -31,6 +31,9 @@ void binder_hint(struct loop *l, const char *app, const char *last_words);
 /* Warns, once for each launch, that the master may not inspect a thread that called bind(). */
 void binder_explain_opaque(struct loop *l, struct launch *la, pid_t thread);
 
+/* Returns true if the program is, or may start, a Node.js whose binary has file capabilities. */
+bool binder_runs_capable_node(const struct launch *la);
+
 /* Warns if the program, its interpreter or the Node.js behind it has privileges that no_new_privs will deny. */
 void binder_warn_of_privileges(struct loop *l, const struct launch *la);
 
