@@ -77,7 +77,7 @@ fake_node() {
 	need node
 	cp "$FILES/ecosystem.config.js" .
 	mkdir logs front
-	echo '{"scripts": {"start": "PORT=4000 node front.js --spa", "prestart": "make"}}' > front/package.json
+	echo '{"scripts": {"start": "PORT=4000 node front.js --spa", "poststart": "make"}}' > front/package.json
 	import pm2 ecosystem.config.js --env production
 	[ "$(cat said)" = "$T/out.conf: 4 apps, 5 notes" ]
 	is_read

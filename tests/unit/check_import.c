@@ -35,7 +35,8 @@ static const struct file files[] = {
     {"/srv/app/tool", PATH_BINARY, ""},
     {"/srv/app/my app/x.js", PATH_TEXT, ""},
     {"/srv/app/package.json", PATH_TEXT,
-        "{\"scripts\": {\"start\": \"NODE_ENV=production next start -p 3000\", \"prestart\": \"x\","
+        "{\"scripts\": {\"start\": \"NODE_ENV=production next start -p 3000\","
+        "\"built\": \"node server.js\", \"prebuilt\": \"x\","
         "\"serve\": \"npm run deep\", \"deep\": \"node server.js --deep\","
         "\"shell\": \"node a.js | tee b\", \"loop\": \"npm run loop\","
         "\"after\": \"node server.js # the last\", \"postafter\": \"x\","
@@ -716,13 +717,14 @@ static const struct {
     {"script: 'server.js', cwd: '/var/www'", "directory = /var/www"},
     {"script: 'npm', args: 'start'",
         "[app:npm]\ncommand = node_modules/.bin/next start -p 3000\nNODE_ENV = production\n"
-        "note script"},
+        "notes 0"},
     {"script: '/usr/bin/npm', args: 'run deep -- --z'", "command = node server.js --deep --z"},
     {"script: '/usr/bin/npm', args: 'run serve'", "command = node server.js --deep\nnotes 0"},
     /* npm takes the option of its second run for itself. */
     {"script: '/usr/bin/npm', args: 'run serve -- --z'",
         "command = /usr/bin/npm run serve -- --z\nnote command"},
     {"script: 'npm', args: 'run shell'", "command = npm run shell\nnote command"},
+    {"script: 'npm', args: 'run built'", "command = npm run built\ntake = fds\nnotes 0"},
     {"script: 'npm', args: 'run loop'", "command = npm run loop\nnote command"},
     {"script: 'npm', args: ['run', 'none']", "note command"},
     {"script: 'npm', args: 'ci'", "note command"},
@@ -730,7 +732,7 @@ static const struct {
     {"script: 'yarn', args: 'deep --z'", "command = node server.js --deep --z\nnotes 0"},
     {"script: 'yarn'", "command = yarn\nnote command"}, /* it would install packages */
     {"script: 'pnpm', args: 'start'",
-        "command = node_modules/.bin/next start -p 3000\nnote script\nnotes 1"},
+        "command = node_modules/.bin/next start -p 3000\nnotes 0"},
     {"script: 'npm', args: 'run after'", "command = node server.js\nnote script\nnotes 1"},
     {"script: 'npm', args: 'run cross'", "A = 1\nB = x y\ncommand = node server.js\nnotes 0"},
     {"script: 'npm', args: 'run control'", "command = npm run control\nnote command"},
@@ -1482,6 +1484,10 @@ START_TEST(servers_of_an_ordinary_user_keep_their_port_in_a_reload)
 	/* A primary keeps sudo, and gives up its port for the time of a reload. */
 	expect("pm2", "{script: 'a.js', wait_ready: true}", NULL,
 	    "node_primary = yes\ntake = fds\nno_new_privs = no");
+	expect("supervisord", "[program:a]\ncommand=node server.js\n", NULL,
+	    "node_primary = yes\nno_new_privs = no");
+	expect("supervisord", "[program:a]\ncommand=node server.js\nbrood.handover=beside\n", NULL,
+	    "no_new_privs = yes");
 	world.is_restricted = false;
 	expect("supervisord", "[program:a]\ncommand=python3 -m http.server\n", NULL,
 	    "no_new_privs = no");
