@@ -197,6 +197,27 @@ has_lost_server() {
 	answer_is 2
 }
 
+@test "a launcher may pass the socket of listen on under another number, and exit" {
+	cat > launch.py << END
+import socket, subprocess
+subprocess.Popen(["python3", "$T/serve.py"], stdin=socket.create_server(("127.0.0.1", $PORT)))
+END
+	cat > serve.py << END
+import socket
+s = socket.socket(fileno=0)
+s.setblocking(True)
+while True:
+    s.accept()[0].close()
+END
+	COMMAND="sh -c 'python3 $T/launch.py; sleep 1000'"
+	KEYS=("listen = 127.0.0.1:$PORT" 'min_uptime = 3s' 'stop_timeout = 2s')
+	for n in 1 2; do
+		release $n
+		brood deploy
+	done
+	ready_is 1
+}
+
 deploys_server_in_thread() {
 	COMMAND='node thread.js'
 	WORKERS=2

@@ -18,8 +18,8 @@
 
 struct search {
 	ino_t inode;
-	bool keeps_number; /* only the descriptor `wanted` counts */
-	int wanted;
+	pid_t script; /* copies at this process's descriptor numbers do not count; 0 = all do */
+	int bound; /* except at this one */
 	unsigned entries;
 	pid_t pid;
 	int number;
@@ -45,6 +45,12 @@ is_idle_ring(pid_t pid, int fd)
 	return has_no_files && has_no_requests;
 }
 
+static bool
+is_scripts_copy(const struct search *s, int fd)
+{
+	return s->script != 0 && fd != s->bound && progsock_inode(s->script, fd) == s->inode;
+}
+
 static int
 search_process(struct search *s, pid_t pid)
 {
@@ -64,7 +70,7 @@ search_process(struct search *s, pid_t pid)
 			r = -E2BIG;
 		else
 			r = s->inode != 0 && procfs_socket_inode(link) == s->inode &&
-			    (!s->keeps_number || fd == s->wanted);
+			    !is_scripts_copy(s, fd);
 		s->pid = pid;
 		s->number = fd;
 	}
@@ -109,9 +115,9 @@ search_all(struct loop *l, struct search *s, pid_t worker)
 
 int
 sockusers_find(
-    struct loop *l, pid_t worker, ino_t inode, bool keeps_number, pid_t *pid, int *number)
+    struct loop *l, pid_t worker, ino_t inode, bool skips_script, pid_t *pid, int *number)
 {
-	struct search s = {.inode = inode, .keeps_number = keeps_number, .wanted = *number};
+	struct search s = {.inode = inode, .script = skips_script ? worker : 0, .bound = *number};
 	int r = 0;
 
 	if (progsock_inode(*pid, *number) == inode)

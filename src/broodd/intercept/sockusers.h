@@ -12,9 +12,10 @@ struct loop;
 /* Searches the worker, its descendants and all daemonized descendants of workers for the socket with
  * that inode, starting at descriptor *number of process *pid. Returns 1 and updates both if it is
  * found, 0 if no process has it, or a negative errno if that is not certain. With
- * keeps_number, only a descriptor with that same number counts. */
+ * skips_script, a descriptor does not count if the worker itself has the socket under the same
+ * number, unless that is *number: a script passes its own copy on to whatever it runs. */
 int sockusers_find(
-    struct loop *l, pid_t worker, ino_t inode, bool keeps_number, pid_t *pid, int *number);
+    struct loop *l, pid_t worker, ino_t inode, bool skips_script, pid_t *pid, int *number);
 /* Searches only the worker and its descendants, once. Returns as sockusers_find() does. */
 int sockusers_in_worker(pid_t worker, ino_t inode);
 
