@@ -197,6 +197,48 @@ has_lost_server() {
 	answer_is 2
 }
 
+@test "a Node.js app that closes a startup page before its server listens fails no deploy" {
+	local code="const serve = listen, page = require('http').createServer((q, r) => r.end('wait'));
+		page.once('request', () => setTimeout(() => { page.close(); setTimeout(serve, 2500) }, 300));
+		listen = () => page.listen($PORT, '127.0.0.1')"
+
+	KEYS=('min_uptime = 3s')
+	start_release_1
+	visit
+	release 2 "$code"
+	brood deploy
+	retry_until 60 answer_is 2
+}
+
+# deploys_job SOCKET: the job has that socket only while it starts.
+deploys_job() {
+	KEYS=('min_uptime = 2s' 'ready_timeout = 10s')
+	for n in 1 2; do
+		release $n "setInterval(() => {}, 1000);
+			listen = () => { const s = $1; s.on('listening', () => setTimeout(() => s.close(() => console.log('closed $n')), 500)) }"
+		brood deploy
+		retry_until 30 has_logged "closed $n"
+	done
+}
+
+has_logged() {
+	brood logs web | grep -q "$1"
+}
+
+@test "a job that opens a port while it starts fails no deploy" {
+	deploys_job "net.createServer().listen($PORT, '127.0.0.1')"
+}
+
+@test "a job stays ready after it closes a port that the kernel chose" {
+	deploys_job "net.createServer().listen(0, '127.0.0.1')"
+	ready_is 1
+}
+
+@test "a job stays ready after it closes a UDP socket" {
+	deploys_job "require('dgram').createSocket('udp4').bind($PORT, '127.0.0.1')"
+	ready_is 1
+}
+
 @test "a launcher may pass the socket of listen on under another number, and exit" {
 	cat > launch.py << END
 import socket, subprocess

@@ -196,9 +196,14 @@ tell_failure(struct loop *l, const struct proc *p, int error, const struct err *
 static void look_later(struct loop *l, const struct launch *la);
 
 static int
-add_lease(struct proc *p, const struct node_query *q, struct listener *ls)
+add_lease(struct proc *p, const struct worker *w, const struct node_query *q, struct listener *ls)
 {
-	struct lease lease = {.listener = ls};
+	bool any_port = q->type == NODE_ADDRESS_TCP && q->fd < 0 && q->port <= 0;
+	struct lease lease = {
+	    .listener = ls,
+	    .is_incidental =
+	        w->generation->conf->listen_len == 0 && (any_port || node_query_is_udp(q)),
+	};
 	const struct lease *other;
 	unsigned len;
 
@@ -238,7 +243,7 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 	if (r == 0 && !ret->listener)
 		return 0;
 	if (r == 0)
-		r = add_lease(p, q, ret->listener);
+		r = add_lease(p, w, q, ret->listener);
 	if (r == 0)
 		keep_data(l, p->app, q);
 	data = find_data(l, p->app, q->key);
@@ -271,18 +276,21 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 	return 0;
 }
 
-void
+bool
 servers_close(struct proc *p, const char *key)
 {
 	struct lease *lease = p->leases;
+	bool is_incidental;
 
 	while (lease && strcmp(lease->key, key) != 0)
 		lease = lease->next;
 	if (!lease)
-		return;
+		return false;
+	is_incidental = lease->is_incidental;
 	ports_release(p, lease);
 	ports_review(p->loop, p->app);
 	p->loop->balancer->settle_dispatch(p->loop);
+	return !is_incidental && !p->leases;
 }
 
 /* --- addresses that nobody uses ------------------------------------------------------------- */

@@ -48,8 +48,9 @@ void servers_done(struct loop *l);
  * errno for the program; ret->data is valid in both cases. */
 int servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
     const struct node_query *q, struct server_answer *ret);
-/* The worker has closed the server with that key, or could not take its socket. */
-void servers_close(struct proc *p, const char *key);
+/* The worker has closed the server with that key, or could not take its socket. Returns true if that
+ * was its last socket, and clients may miss it. */
+bool servers_close(struct proc *p, const char *key);
 /* For another master: the data of the first workers. */
 json_t *servers_save_data(const struct loop *l);
 void servers_load_data(struct loop *l, const json_t *list);

@@ -8,7 +8,8 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 
-#define REOPEN_US (UINT64_C(1000) * 1000) /* for a server that closes its port to open it again */
+#define RESTART_US (UINT64_C(1000) * 1000) /* for a script to start its server again */
+#define REOPEN_US  (UINT64_C(5000) * 1000) /* from closing a startup page to the real server */
 
 const char *
 serverloss_describe(const struct worker *w)
@@ -26,6 +27,13 @@ serverloss_is_possible(const struct worker *w)
 	       !worker_lacks_server(w);
 }
 
+/* A job may open a port only while it starts. Then its predecessor has closed that port too. */
+static bool
+is_missed(const struct worker *w)
+{
+	return worker_lacks_server(w) && (w->shown.has_server_exited || w->shown.follows_server);
+}
+
 void
 serverloss_on_gone(struct worker *w, bool has_exited)
 {
@@ -39,7 +47,7 @@ serverloss_on_gone(struct worker *w, bool has_exited)
 	app_touch(a);
 	/* Many programs close their server just before they exit, so that alone is no warning. */
 	note_worker(w, NOTE_SERVER_GONE, has_exited, "not ready: %s", serverloss_describe(w));
-	if (requirement_is_for_rollout(w)) {
+	if (requirement_is_for_rollout(w) && is_missed(w)) {
 		note_app(a, NOTE_ROLLOUT_HELD, false, "waiting for %s.%u to listen again", a->name,
 		    w->slot->index);
 	}
@@ -60,7 +68,7 @@ find_serverless(const struct app *a)
 	for (unsigned i = 0; a->rollout.state == ROLLOUT_FORWARD && i < a->target_len; i++) {
 		struct worker *w = a->slots[i]->current;
 
-		if (worker_lacks_server(w) && w->generation == a->rollout.to) {
+		if (is_missed(w) && w->generation == a->rollout.to) {
 			return w;
 		}
 	}
@@ -79,7 +87,8 @@ find_deadline_us(const struct worker *w)
 {
 	bool has_accepted =
 	    w->shown.accepted || (w->shown.signs & SIGN(READY_BY_HTTP)) || w->responses.all > 0;
-	uint64_t reopen_us = w->shown.server_gone_us + REOPEN_US;
+	uint64_t reopen_us =
+	    w->shown.server_gone_us + (w->shown.has_server_exited ? RESTART_US : REOPEN_US);
 	uint64_t timeout_us = w->start_us + requirement_limit_ms(w->generation->conf) * 1000;
 
 	return has_accepted || timeout_us < reopen_us ? reopen_us : timeout_us;

@@ -7,7 +7,7 @@
  * Such a worker is not ready until it listens again. It is not stopped for that, because a watcher
  * may be about to start the server again. In a rollout, the old workers keep standing by, and the
  * start has failed if the server does not come back. A program that has only tested its port gets
- * all of ready_timeout for that.
+ * all of ready_timeout for that. One that closes a port holds no rollout if its predecessor had none.
  */
 #ifndef BROOD_CORE_SERVERLOSS_H
 #define BROOD_CORE_SERVERLOSS_H

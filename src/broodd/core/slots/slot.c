@@ -303,6 +303,7 @@ void
 slot_on_ready(struct slot *s, struct worker *w)
 {
 	w->shown.is_server = w->shown.at.len > 0;
+	w->shown.follows_server = s->at.len > 0;
 	proof_on_ready(w);
 	if (s->next == w)
 		switch_over(s);
