@@ -306,6 +306,8 @@ static const struct {
         "!release_rerun = yes\nnote ConditionPathExists"},
     {"[Unit]\nConflicts=rival.service\n[Service]\nExecStart=/bin/x", "note Conflicts"},
     {"ExecStart=/bin/x\nUnsetEnvironment=LANG", "note UnsetEnvironment"},
+    {"ExecStart=/bin/x\nEnvironment=A=1 AB=2 C=3 D=4\nUnsetEnvironment=A C=3 D=5",
+        "!A = 1\nAB = 2\n!C = 3\nD = 4"},
 
     /* a shell that reads the variables of a file */
     {"EnvironmentFile=/etc/shop\nEnvironment=\"ARGS=-cp lib/*\"\nExecStart=/bin/x $ARGS",
