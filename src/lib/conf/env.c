@@ -185,7 +185,7 @@ defer_fault(const struct value *v, const char *path, const struct err *e)
 	struct str text = {0};
 	int r;
 
-	str_addf(&text, "%s = %s: %s %s", v->key->name, v->text, path, e->text);
+	str_addf(&text, "%s: %s %s", v->key->name, path, e->text);
 	r = str_failed(&text) ? -ENOMEM : set_text(&((struct conf_app *)v->base)->env_fault, text.data);
 	str_free(&text);
 	return r;
