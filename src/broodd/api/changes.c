@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/conf/sectiondiff.h"
+#include "lib/proto/printable.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/ops/migration.h"
@@ -141,7 +142,7 @@ add_section_change(void *list, const struct section_change *change)
 	struct str why = {0};
 
 	for (size_t i = 0; i < change->keys.len; i++)
-		(void)json_array_append_new(keys, json_string(change->keys.items[i]));
+		(void)json_array_append_new(keys, json_shown(change->keys.items[i]));
 	add_key_names(&why, &change->keys);
 	if (change->fixed_keys.len > 0) {
 		str_add(&why, "; the master has to restart for ");
