@@ -1,10 +1,11 @@
 /*
- * Decides when a known server is cut off from its UNIX socket, and sends the signals.
+ * Decides when a known server is cut off from its UNIX socket, and does it.
  */
 #include "broodd/balance/cutoff.h"
 
 #include <signal.h>
 
+#include "broodd/core/core.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/intercept/bindings.h"
 #include "broodd/launch/prepared.h"
@@ -13,6 +14,7 @@
 #include "broodd/worker/process.h"
 #include "lib/cmdline/known.h"
 #include "lib/linux/proc.h"
+#include "lib/linux/progsock.h"
 
 #define CHILDREN_MAX 4096
 
@@ -109,6 +111,30 @@ send_signals(struct cutoff *c, pid_t pid, const struct known_cutoff *recipe)
 		(void)kill(*child, recipe->signal);
 }
 
+/* Where that is not permitted, the server keeps accepting until its stop signal. */
+static void
+mute_server(pid_t pid, const struct listener *ls)
+{
+	static pid_t family[CHILDREN_MAX];
+	int len = proc_descendants(pid, family, CHILDREN_MAX);
+
+	(void)progsock_mute_watches(pid, ls->fds[0]);
+	for (int i = 0; i < len; i++)
+		(void)progsock_mute_watches(family[i], ls->fds[0]);
+}
+
+/* If nobody else accepts, queued clients and the app's own requests still need the worker. They get the first
+ * half of the drain. That lasts for half of stop_timeout, or less for a server that finishes its requests. */
+static uint64_t
+measure_delay_ms(const struct launch *la)
+{
+	uint64_t drain_ms = la->app->stop_timeout_ms / 2;
+
+	if (la->runtimes.server->drains && drain_ms > CORE_LAST_REQUESTS_MS)
+		drain_ms = CORE_LAST_REQUESTS_MS;
+	return drain_ms / 2;
+}
+
 void
 cutoff_advance(struct cutoff *c, struct loop *l, const struct worker *w, uint64_t age_ms)
 {
@@ -121,13 +147,14 @@ cutoff_advance(struct cutoff *c, struct loop *l, const struct worker *w, uint64_
 		c->is_settled = true;
 		return;
 	}
-	/* If nobody else accepts, queued clients and the app's own requests still need this worker.
-	 * They get the first half of the drain, which lasts for half of stop_timeout. */
-	if (age_ms < la->app->stop_timeout_ms / 4 &&
+	if (age_ms < measure_delay_ms(la) &&
 	    (recipe->disturbs_requests || !has_serving_peer(w, ls)))
 		return;
 	c->is_settled = true;
-	send_signals(c, find_server(p, ls), recipe);
+	if (recipe->signal == 0)
+		mute_server(p->pid, ls);
+	else
+		send_signals(c, find_server(p, ls), recipe);
 }
 
 /* In a takeover, the last master may have sent the signals already. */

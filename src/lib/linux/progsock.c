@@ -238,7 +238,7 @@ progsock_find_uses(const struct progsock *s, struct progsock_uses *ret)
 
 /* Runs in a child. Returns 0 or an errno. */
 static int
-add_watch(int set, const struct progsock_watch *w, int socket)
+change_watch(int set, int op, const struct progsock_watch *w, int socket)
 {
 	struct epoll_event ev = {.events = w->events, .data.u64 = w->data};
 
@@ -246,13 +246,13 @@ add_watch(int set, const struct progsock_watch *w, int socket)
 		set = dup(set);
 	if (set < 0 || dup2(socket, w->number) < 0)
 		return errno;
-	return epoll_ctl(set, EPOLL_CTL_ADD, w->number, &ev) == 0 || errno == EEXIST ? 0 : errno;
+	return epoll_ctl(set, op, w->number, &ev) == 0 || errno == EEXIST ? 0 : errno;
 }
 
 /* epoll identifies a registration by file and descriptor number, so the socket needs the program's
  * number here, or the program could not modify or delete it. A child has that number to spare. */
 static int
-copy_watch(const struct progsock *s, const struct progsock_watch *w, int to)
+change_in_child(const struct progsock *s, int op, const struct progsock_watch *w, int socket)
 {
 	int set = copy_descriptor(s->pid, w->set), status = 0, r;
 	pid_t child;
@@ -261,7 +261,7 @@ copy_watch(const struct progsock *s, const struct progsock_watch *w, int to)
 		return set;
 	child = fork();
 	if (child == 0)
-		_exit(add_watch(set, w, to));
+		_exit(change_watch(set, op, w, socket));
 	r = child < 0 ? -errno : 0;
 	fd_close(&set);
 	while (r == 0 && waitpid(child, &status, 0) < 0)
@@ -277,7 +277,27 @@ progsock_copy_watches(const struct progsock *s, const struct progsock_uses *uses
 	int r = 0;
 
 	for (unsigned i = 0; i < uses->watches_len && r == 0; i++)
-		r = copy_watch(s, &uses->watches[i], to);
+		r = change_in_child(s, EPOLL_CTL_ADD, &uses->watches[i], to);
+	return r;
+}
+
+/* The registrations stay, so that the program can still delete them. */
+int
+progsock_mute_watches(pid_t pid, int socket)
+{
+	struct progsock s = {.pid = pid, .number = -1};
+	struct progsock_uses uses;
+	struct stat st;
+	int r;
+
+	if (fstat(socket, &st) != 0)
+		return -errno;
+	s.inode = st.st_ino;
+	r = progsock_find_uses(&s, &uses);
+	for (unsigned i = 0; r == 0 && i < uses.watches_len; i++) {
+		uses.watches[i].events = 0;
+		r = change_in_child(&s, EPOLL_CTL_MOD, &uses.watches[i], socket);
+	}
 	return r;
 }
 

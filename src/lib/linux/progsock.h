@@ -66,6 +66,9 @@ int progsock_find_uses(const struct progsock *s, struct progsock_uses *ret);
 /* Registers socket `to` in the epoll sets that s is in, under the same descriptor numbers. The
  * kernel removes the old registrations when s is replaced. Returns 0 or a negative errno. */
 int progsock_copy_watches(const struct progsock *s, const struct progsock_uses *uses, int to);
+/* Makes the epoll sets of process pid ignore new clients at a listening socket that it shares with the caller.
+ * That needs pidfd_getfd(). Returns 0 or a negative errno. */
+int progsock_mute_watches(pid_t pid, int socket);
 
 /* Makes a socket of the same type as s, bound to address and not listening: the program may connect
  * with it, or call listen(). The socket shares the port with the listening sockets of this user.
