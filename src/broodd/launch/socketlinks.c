@@ -4,6 +4,7 @@
  */
 #include "broodd/launch/socketlinks.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -101,6 +102,15 @@ measure_root(const struct launch *la, const char *real)
 	if (path_is_inside(real, la->release->root))
 		return strlen(la->release->root);
 	return realpath(link, target) && path_is_inside(real, target) ? strlen(target) : 0;
+}
+
+static bool
+is_place_of(const struct launch *la, const struct listener *ls, const char *path)
+{
+	char root[PATH_MAX], real[PATH_MAX];
+
+	return cut_ending(path, ls->in_release, root) && realpath(root, real) &&
+	       measure_root(la, real) == strlen(real);
 }
 
 static bool
@@ -229,16 +239,113 @@ socketlinks_find_link(const struct loop *l, const struct listener *ls, char ret[
 	return la && find_link(la, ret);
 }
 
+/* A deploy tool that moves the link first may need an empty directory, as `git clone` does. */
+static bool
+is_empty(const char *directory)
+{
+	DIR *dir = opendir(directory);
+	const struct dirent *entry;
+
+	if (!dir)
+		return false;
+	do
+		entry = readdir(dir);
+	while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+	(void)closedir(dir);
+	return !entry;
+}
+
+static bool
+runs_in(const struct launch *la, const char *root)
+{
+	return la->release && strcmp(la->release->root, root) == 0;
+}
+
+/* Returns false if la, a launch of the app that has ls, needs a socket of its own at that place. */
+static bool
+can_use(const struct launch *la, const struct listener *ls)
+{
+	if (launch_has_listener(la, ls))
+		return true;
+	for (size_t i = 0; i < la->app->listen_len; i++) {
+		const struct conf_listen *conf = &la->app->listen[i];
+
+		if (strcmp(conf->key, ls->key) == 0)
+			return true;
+		if (conf->kind == LISTEN_UNIX && is_place_of(la, ls, conf->path))
+			return false;
+	}
+	/* Only Node.js can join a socket that no program has bound. */
+	return ls->is_trapped || la->plan.asks_to_listen || la->plan.node_primary;
+}
+
+static bool
+is_used_in(const struct loop *l, const struct listener *ls, const char *root)
+{
+	const struct launch *la;
+
+	LAUNCHES_FOREACH_OF (l->launches, ls->app, la)
+		if (runs_in(la, root) && can_use(la, ls))
+			return true;
+	return false;
+}
+
+/* That is so after a rename, or if each release has an app of its own. */
+static bool
+runs_same_server(const struct launch *la, const struct launch *own, const struct listener *ls)
+{
+	return words_are_equal(la->argv, own->argv) ||
+	       (strcmp(la->argv[0], own->argv[0]) == 0 && launch_names_socket(la, ls->path));
+}
+
+/* Returns true if a program in the release needs the path for another socket, and would take the file for
+ * that of a running copy. own is a launch that has ls. */
+static bool
+is_claimed(
+    const struct loop *l, const struct launch *own, const struct listener *ls, const char *root)
+{
+	const struct launch *la;
+
+	if (!l->core || is_used_in(l, ls, root))
+		return false;
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		LAUNCHES_FOREACH_OF (l->launches, a->name, la)
+			if (runs_in(la, root) && !launch_has_listener(la, ls) &&
+			    (strcmp(a->name, ls->app) == 0 || runs_same_server(la, own, ls)))
+				return true;
+	return false;
+}
+
+/* Takes the file out of a release, unless no other has it. */
+static void
+withdraw(const struct loop *l, struct listener *ls, const char *root)
+{
+	char kept[PATH_MAX], path[PATH_MAX];
+	const struct launch *la;
+
+	LAUNCHES_FOREACH_OF (l->launches, ls->app, la)
+		if (!runs_in(la, root) && has_file_in(la, ls, kept) && place_in(root, ls, path)) {
+			listener_set_path(ls, kept);
+			listen_remove_link(path, ls->fds[0]);
+			return;
+		}
+}
+
 void
 socketlinks_follow(const struct loop *l, struct listener *ls)
 {
-	char link[PATH_MAX], path[PATH_MAX];
+	char link[PATH_MAX], path[PATH_MAX], target[PATH_MAX];
 	const struct launch *la;
+	bool may_link;
 
 	if (!socketlinks_find_link(l, ls, link) || !place_in(link, ls, path))
 		return;
 	la = find_launch(l, ls);
-	if (link_to(l, la, ls, path) == 0 || has_file_in(la, ls, path) || find_source(l, ls, path))
+	may_link = realpath(link, target) && !is_empty(target);
+	if (may_link && is_claimed(l, la, ls, target))
+		withdraw(l, ls, target);
+	else if ((may_link && link_to(l, la, ls, path) == 0) || has_file_in(la, ls, path) ||
+	         find_source(l, ls, path))
 		listener_set_path(ls, path);
 }
 
@@ -253,22 +360,27 @@ socketlinks_enter(const struct loop *l, const struct launch *la)
 {
 	char link[PATH_MAX], path[PATH_MAX];
 
-	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next)
-		if (is_followed_by(ls, la) && find_link(la, link) &&
-		    place_in(la->release->root, ls, path))
+	if (!find_link(la, link))
+		return;
+	for (struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next) {
+		const struct launch *own = is_followed(ls) ? find_launch(l, ls) : NULL;
+
+		if (own && is_claimed(l, own, ls, la->release->root))
+			withdraw(l, ls, la->release->root);
+		else if (is_followed_by(ls, la) && place_in(la->release->root, ls, path))
 			(void)link_to(l, la, ls, path); /* the worker may not need it there */
+	}
+}
+
+void
+socketlinks_leave(struct loop *l)
+{
+	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next)
+		if (is_followed(ls))
+			l->host->restore_soon(l);
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
-
-static bool
-is_place_of(const struct launch *la, const struct listener *ls, const char *path)
-{
-	char root[PATH_MAX], real[PATH_MAX];
-
-	return cut_ending(path, ls->in_release, root) && realpath(root, real) &&
-	       measure_root(la, real) == strlen(real);
-}
 
 static bool
 is_serving(const struct loop *l, const struct listener *ls)
@@ -317,7 +429,11 @@ socketlinks_provide(const struct loop *l, const struct launch *la, const char *p
 		if (!is_followed_by(ls, la) || strcmp(path_base(ls->path), path_base(path)) != 0)
 			continue;
 		socketlinks_follow(l, ls);
-		if (is_place_of(la, ls, path))
+		if (!is_place_of(la, ls, path))
+			continue;
+		if (!can_use(la, ls) && !is_used_in(l, ls, la->release->root))
+			withdraw(l, ls, la->release->root);
+		else
 			r = provide(l, la, ls, path, e);
 	}
 	return r;

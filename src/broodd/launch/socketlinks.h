@@ -31,8 +31,11 @@ bool socketlinks_find_link(const struct loop *l, const struct listener *ls, char
 /* Links the file into the release that the link leads to now, and updates ls->path. Does nothing if
  * ls follows no link. */
 void socketlinks_follow(const struct loop *l, struct listener *ls);
-/* Links the files of the app's sockets into the release of la, whose worker is about to start. */
+/* Links the files of the app's sockets into the release of la, whose worker is about to start. A file that would be
+ * in the way of its program is taken out. */
 void socketlinks_enter(const struct loop *l, const struct launch *la);
+/* Call this when a launch ends. A file that was taken out for it may then go back. */
+void socketlinks_leave(struct loop *l);
 /* Call this when la is about to listen at the absolute path. If that is the place of one of the
  * app's sockets, the file is put there. Returns 0, or a negative errno with a text if that is
  * impossible, and a second socket would cut off the workers that are serving. */
