@@ -848,6 +848,40 @@ END
 	ctl shutdown
 }
 
+# It is uvicorn only by its name. At its stop signal, it reports whether it would still accept.
+@test "uvicorn stops accepting before its stop signal, on which it drops unread requests" {
+	need_facility pidfd_getfd
+	cat > uvicorn << 'END'
+#!/usr/bin/env python3
+import os, select, signal, socket
+s = socket.socket(socket.AF_UNIX)
+s.bind("app.sock")
+s.listen()
+s.setblocking(False)
+events = select.epoll()
+events.register(s, select.EPOLLIN)
+def stop(*_):
+    watch = next(line for line in open(f"/proc/self/fdinfo/{events.fileno()}") if "tfd:" in line)
+    events.unregister(s)
+    open("accepts", "w").write(str(int(watch.split()[3], 16) & select.EPOLLIN))
+    os._exit(0)
+signal.signal(signal.SIGTERM, stop)
+while events.poll():
+    try:
+        with s.accept()[0] as c:
+            if c.recv(4096):
+                c.sendall(b"HTTP/1.0 200 OK\r\n\r\n%d" % os.getpid())
+    except OSError:
+        pass
+END
+	chmod +x uvicorn
+	brood start -a web -n 1 --no-offer -- ./uvicorn --uds app.sock
+	reloads_without_loss
+	[ "$(cat accepts)" = 0 ]
+	is_served
+	ctl shutdown
+}
+
 # It is socat only by its name.
 @test "socat, which is known to call shutdown(), loses nothing in its first reload either" {
 	sed -i -e '1i #!/usr/bin/env python3' -e '$a s.shutdown(socket.SHUT_RDWR)' app.py
@@ -885,6 +919,16 @@ write_pool() {
 	[ "$(stat -c %a app.sock)" = 640 ]
 	reloads_without_loss fastcgi
 	[ "$(json_of '.apps[0].crashes' status)" = 0 ]
+	ctl shutdown
+}
+
+@test "a pool with an ACL is replaced stop-first although listen names its socket" {
+	write_pool "listen.acl_users = $(id -un)"
+	brood start -a web -n 1 -l "unix:$T/app.sock" -- "${FPM[0]}" -n -R -F -y "$T/fpm.conf"
+	ctl reload
+	retry_until 60 left_all
+	php_says app.sock hello
+	python3 -c 'import os; os.getxattr("app.sock", "system.posix_acl_access")'
 	ctl shutdown
 }
 

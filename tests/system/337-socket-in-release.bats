@@ -52,11 +52,12 @@ link() {
 	mv -T next current
 }
 
+# deploy_release RELEASE [APP]
 deploy_release() {
 	make_release "$1"
 	link "$1"
 	ctl deploy
-	retry_until 60 left_all
+	retry_until 60 left_all "${2:-web}"
 }
 
 answers_with() {
@@ -126,7 +127,8 @@ follows_the_link() {
 	ctl upgrade
 	make_release 2
 	link 2
-	retry_until 20 answers_with 1
+	ctl status # the master has seen the move by the time that it answers
+	answers_with 1
 	master=$(ctl pid)
 	kill -STOP "$master"
 	retry_until 20 grep -q '^State:.T' "/proc/$master/status"
@@ -213,5 +215,84 @@ follows_the_link() {
 	link 2
 	run -1 ctl deploy
 	[ -z "$(ls -A roots)" ]
+	ctl shutdown
+}
+
+# Like Puma, the program then refuses to start if its path answers.
+make_jealous() {
+	sed -i '/^s = socket/i assert socket.socket(socket.AF_UNIX).connect_ex(path) != 0' app.py
+}
+
+@test "an app can be renamed, whether its socket is inside the release or not" {
+	local path
+
+	make_jealous
+	for path in "$SOCKET" "$T/current/$SOCKET" "$T/shared.sock"; do
+		rm -rf releases
+		configure "python3 app.py $path"
+		deploy_release 1
+		sed -i 's/app:web/app:site/' brood.conf
+		deploy_release 2 site
+		[[ $path != */shared.sock ]] || ln -s "$path" "current/$SOCKET"
+		answers_with 2
+		ctl shutdown
+	done
+}
+
+@test "an app for each release leaves it to the link which of them answers" {
+	local app='[app:r%s]\ncommand = python3 app.py %s\ndirectory = releases/%s\nworkers = 1\n'
+
+	make_jealous
+	# shellcheck disable=SC2059
+	printf "$app" 1 "$SOCKET" 1 > brood.conf
+	deploy_release 1 r1
+	# shellcheck disable=SC2059
+	printf "$app" 2 "$SOCKET" 2 >> brood.conf
+	deploy_release 2 r2
+	answers_with 2
+	link 1
+	answers_with 1
+	ctl shutdown
+}
+
+@test "a new release can add a listen key that names the socket through the link" {
+	need node
+	configure "node app.js $SOCKET"
+	deploy_release 1
+	configure "node app.js $SOCKET" "listen = unix:$T/current/$SOCKET"
+	deploy_release 2
+	answers_with 2
+	deploy_release 3
+	answers_with 3
+	ctl shutdown
+}
+
+@test "a program that binds the path can replace Node.js workers, which get it back if that fails" {
+	need node
+	make_jealous
+	configure "node app.js $SOCKET" 'stop_timeout = 2s'
+	deploy_release 1
+	configure "python3 app.py $SOCKET"
+	make_release bad
+	link bad
+	run -1 ctl deploy
+	retry_until 20 answers_with 1
+	deploy_release 2
+	answers_with 2
+	ctl shutdown
+}
+
+# The master reads the move of the link before it answers a later request.
+@test "an empty release stays empty, so that it can be cloned into after the link has moved" {
+	configure "python3 app.py $SOCKET"
+	deploy_release 1
+	mkdir releases/2
+	link 2
+	ctl status
+	[ -z "$(ls -A releases/2)" ]
+	make_release 2
+	ctl deploy
+	retry_until 60 left_all
+	answers_with 2
 	ctl shutdown
 }
