@@ -74,7 +74,7 @@ setup_file() {
 	install_for root
 	ALLOWED='parent session stdin stdout stderr sockets RLIMIT_RTTIME PYTHONUNBUFFERED NOTIFY_SOCKET
 		BROOD_APP BROOD_SLOT BROOD_WORKERS BROOD_GENERATION NODE_APP_INSTANCE BROOD_CHANNEL_FD
-		BROOD_PID BROOD_RUN_DIR BROOD_STATE_DIR BROOD_SCOPE'
+		BROOD_MESSAGE_MAX BROOD_PID BROOD_RUN_DIR BROOD_STATE_DIR BROOD_SCOPE'
 	same_server direct "$OBSERVER" --plain
 	same_server direct "$NODE_OBSERVER" --plain
 	grep -x 'cluster.isPrimary true' crash
