@@ -28,6 +28,7 @@ send_data() {
 		workers = 3
 		take = node
 		ready = channel
+		message_max = 64K
 	END
 	start_master
 	retry_until 20 app_is .ready 3

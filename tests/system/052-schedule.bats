@@ -291,7 +291,7 @@ has_warned() {
 		--set restart_limit=3/1h --set restart_delay=10ms -- \
 		sh -c 'echo run >> runs; read -r line < fail; exit 4'
 	NAME=job
-	run -0 ctl run-now job
+	run -0 ctl run-now --no-wait job
 	for n in 1 2 3; do
 		retry_until 20 runs $n
 		retry_until 20 is_under_way

@@ -73,7 +73,7 @@ fault() {
 }
 
 @test "W2 a message that is too long is dropped with one warning, and the worker stays" {
-	speakers 2
+	KEYS='message_max = 64K' speakers 2
 	printf -v long '%070000d' 0
 	say 1 "\"$long\""
 	retry_until 20 slot_is 1 .worker.messages_skipped 1
@@ -163,7 +163,7 @@ END
 }
 
 @test "W5 a worker that does not read: oldest messages are dropped and counted" {
-	speakers 2
+	KEYS='message_max = 64K' speakers 2
 	before=$(anon_kb "$MASTER") deaf=$(worker 1)
 	kill -STOP "$deaf"
 	printf -v long '%040000d' 0
@@ -187,6 +187,21 @@ END
 	[ "$(awk 'NR > 1 && $1 != last + 1 { gaps++ } { last = $1 } END { print gaps + 0 }' "$T/numbers")" = 1 ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
+}
+
+@test "by default, large messages all reach a worker that is megabytes behind" {
+	speakers 2
+	deaf=$(worker 1)
+	kill -STOP "$deaf"
+	printf -v long '%0100000d' 0
+	for i in {1..30}; do
+		say 0 "{\"brood\":\"send\",\"to\":\"web.1\",\"data\":[$i,\"$long\"]}"
+	done
+	retry_until 60 slot_is 1 .worker.messages_out 30
+	kill -CONT "$deaf"
+	retry_until 60 heard 1 '"data":\[30,'
+	[ "$(grep -c '"message"' "$T/heard.1")" = 30 ]
+	stop_master
 }
 
 @test "W5 the control messages of a worker that never reads are not lost, and it is stopped" {

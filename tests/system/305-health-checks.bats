@@ -257,7 +257,8 @@ guards_deploys() {
 	write_conf < <(printf '%s\n' "${KEYS[@]}")
 	start_master
 	touch broken
-	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready = http:/readyz' 'ready_timeout = 4s')
+	write_conf < <(printf '%s\n' "${KEYS[@]}" 'ready = http:/readyz' 'ready_timeout = 4s' \
+		'ready_assumed = yes')
 	run -1 ctl reload web
 	[[ $output == *"the old worker passes"* ]]
 }
