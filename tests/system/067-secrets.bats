@@ -131,7 +131,7 @@ END
 	for step in true 'ctl upgrade'; do
 		$step
 		for command in 'ctl config' 'ctl config job' "brood config $CONF" "broodd -T -c $CONF"; do
-			run -0 $command
+			run -0 eval "$command"
 			[[ $output == *'shop:${TOKEN}@db'* && $output != *"$MARK"* ]]
 		done
 	done

@@ -575,10 +575,10 @@ write_conf(struct writer *w, const struct conf *conf)
 	struct conf without_apps = *conf;
 	struct str text = {0};
 
-	write_open_object(w, json_pack("{s:o, s:o*, s:o}", "name", fields_text(conf->path), "source",
-	                         fields_text(conf->source), "old_defaults",
-	                         record_list_old_defaults((const struct conf_app *const *)conf->apps,
-	                             conf->apps_len)));
+	write_open_object(w, json_pack("{s:o, s:o*, s:o}", "name", fields_text(conf->path),
+	                         "source", fields_text(conf->source), "old_defaults",
+	                         record_list_old_defaults(
+	                             (const struct conf_app *const *)conf->apps, conf->apps_len)));
 	json_write_key(&w->text, "text");
 	str_add_char(&w->text, '"');
 	without_apps.apps_len = 0;
