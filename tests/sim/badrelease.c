@@ -76,7 +76,7 @@ static const struct suspect suspects[] = {
     {"a release without a server is deployed in place", .is_bad = true, .gone_ms = FOREVER_S * 1000,
         .is_in_place = true},
     {"a release is refused that reopens its port", .gone_ms = 500},
-    {"a release is refused for a port test", .gone_ms = 5000, .is_port_test = true},
+    {"a release is refused for a port test", .gone_ms = 15000, .is_port_test = true},
 };
 
 #define SUSPECTS (sizeof(suspects) / sizeof(suspects[0]))
