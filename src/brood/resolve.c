@@ -88,7 +88,7 @@ narrow_to_program(const struct cli *cli, struct project *p, struct target *t)
 	n = instances.len;
 	if (n == 1)
 		t->instance_name = target_keep(t, instances.items[0]);
-	/* Without a target, `flush` would go on to every instance. */
+	/* Without a target, `flush` would act on every instance. */
 	if (n > 1 && !t->name && reach_applies(cli))
 		failure_set(&p->doubt, CLI_USAGE,
 		    "%s and %s both run in this project; name an app, or choose one with -i NAME",

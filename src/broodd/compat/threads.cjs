@@ -26,7 +26,7 @@ const CHANNEL = 'brood:servers';
 const ASK_MS = 20;
 const ASKS_MAX = 100;
 const UV_TCP_REUSEPORT = 2;
-/* Who deals with a request. Both threads may try to take it at once, so it is in shared memory. */
+/* The party that handles a request. Both threads may try to take it at once, so it is in shared memory. */
 const UNCLAIMED = 0;
 const BY_MAIN = 1;
 const BY_THREAD = 2;

@@ -2,7 +2,7 @@
  * upgrade: replaces the program of the master by another version of broodd, while the workers serve. The new
  * program first checks a record of the master as a child. Then the master waits until no operation is under
  * way and every log line is written, and executes the program in its own place. If anything fails before that, the
- * master goes on as it is.
+ * master keeps running as it is.
  */
 #ifndef BROOD_MASTER_UPGRADE_H
 #define BROOD_MASTER_UPGRADE_H

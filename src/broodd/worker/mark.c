@@ -164,7 +164,7 @@ find_worker_pid(struct loop *l, pid_t pid, const struct mark *m)
 
 	if (p)
 		return p->pid;
-	/* A control group does not tell the pid. */
+	/* A cgroup does not identify the pid. */
 	return m->pid == 0 && read_environment(l, pid, &told) ? told.pid : m->pid;
 }
 

@@ -168,7 +168,7 @@ make_journal(
 	str_add_char(&s->datagram, '\n');
 }
 
-/* Sends one message, or several if the daemon or its socket takes none so long. */
+/* Sends one message, or several if it is too long for the daemon or its socket. */
 static int
 send_message(
     struct service *s, const struct logrecord *r, int priority, const char *text, size_t len)

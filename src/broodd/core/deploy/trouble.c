@@ -13,7 +13,7 @@
 
 #define RECHECK_US        (UINT64_C(1000) * 1000)
 #define FIRST_RESPONSE_US (UINT64_C(1000) * 1000)
-#define BUSY_RESPONSES    10 /* after so many during a rollout, the next one is due soon */
+#define BUSY_RESPONSES    10 /* after this many during a rollout, the next one is due soon */
 
 static bool
 heeds_trouble(const struct app *a)
