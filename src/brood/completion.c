@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "brood/verb.h"
+#include "brood/cli/verb.h"
 
 static void
 bash_words(FILE *f, const struct verb *v)

@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/stopall.h"
-#include "brood/reach.h"
-#include "brood/resolve.h"
+#include "brood/target/reach.h"
+#include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
-#include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
+#include "brood/target/saved.h"
 #include "lib/client/target.h"
 #include "lib/proto/printable.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "brood/fanout.h"
+#include "brood/target/fanout.h"
 
 /* Carries out one of these verbs if name is "all", or with --all, one master after the other. Sets *ret_code
  * to the first exit code that is not 0. With -i only that instance counts. Returns false, and does nothing, if

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
+#include "brood/cli/elsewhere.h"
+#include "brood/cli/manual.h"
 #include "brood/commands.h"
 #include "brood/completion.h"
-#include "brood/elsewhere.h"
-#include "brood/manual.h"
-#include "brood/start/stopped.h"
+#include "brood/target/stopped.h"
 #include "lib/client/target.h"
 #include "lib/util/words.h"
 

@@ -8,13 +8,13 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/units.h"
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "brood/direct/direct.h"
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
-#include "brood/resolve.h"
+#include "brood/target/resolve.h"
 
 /* `signal HUP web`: supervisorctl and PM2 want the signal first. */
 static void

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "brood/start/recipe.h"
-#include "brood/verb.h"
+#include "brood/cli/verb.h"
+#include "brood/target/recipe.h"
 #include "lib/conf/conf.h"
 #include "lib/conf/confparts.h"
 #include "lib/conf/conftext.h"

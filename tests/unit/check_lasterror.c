@@ -9,7 +9,7 @@
 #include "lib/log/log.h"
 #include "lib/client/lasterror.h"
 #include "lib/client/member.h"
-#include "brood/lastwords.h"
+#include "brood/cli/lastwords.h"
 #include "seed.h"
 
 #define LEN(a)     (sizeof(a) / sizeof(*(a)))

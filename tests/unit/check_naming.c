@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/util/units.h"
-#include "brood/start/naming.h"
+#include "brood/target/naming.h"
 
 static const struct {
 	const char *command; /* words, with a blank between */

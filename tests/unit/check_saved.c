@@ -1,5 +1,5 @@
 /*
- * Tests of brood/start/saved.c: what is saved is found again, in this version's files and in those of the
+ * Tests of brood/target/saved.c: what is saved is found again, in this version's files and in those of the
  * first release; files that cannot be trusted or understood are named, and hide no other.
  */
 #include <errno.h>
@@ -12,9 +12,9 @@
 
 #include "run_suite.h"
 
-#include "brood/cli.h"
-#include "brood/start/recipe.h"
-#include "brood/start/saved.h"
+#include "brood/cli/cli.h"
+#include "brood/target/recipe.h"
+#include "brood/target/saved.h"
 #include "lib/conf/conf.h"
 #include "lib/conf/instancefile.h"
 #include "skip.h"

@@ -9,7 +9,7 @@
 
 #include "run_suite.h"
 
-#include "brood/table.h"
+#include "brood/cli/table.h"
 
 static const struct column columns[] = {
     {"APP", false, false}, {"PID", true, false}, {"STATE", false, false}, {"NOTE", false, true}};

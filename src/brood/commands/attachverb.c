@@ -8,9 +8,9 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
-#include "brood/resolve.h"
+#include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
-#include "brood/resolve.h"
-#include "brood/start/conffile.h"
 #include "brood/start/startmaster.h"
+#include "brood/target/conffile.h"
+#include "brood/target/resolve.h"
 #include "lib/client/member.h"
 #include "lib/conf/excerpt.h"
 #include "lib/proto/printable.h"

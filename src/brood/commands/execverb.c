@@ -10,12 +10,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
-#include "brood/resolve.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
-#include "brood/start/procfileconf.h"
-#include "brood/start/project.h"
 #include "brood/start/start.h"
+#include "brood/target/procfileconf.h"
+#include "brood/target/project.h"
+#include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/linux/confine.h"

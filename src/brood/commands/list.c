@@ -11,17 +11,17 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "lib/client/diagnosis.h"
 #include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
-#include "brood/start/saved.h"
+#include "brood/cli/table.h"
 #include "brood/commands/boot.h"
-#include "brood/start/stopped.h"
-#include "brood/table.h"
+#include "brood/target/saved.h"
+#include "brood/target/stopped.h"
 #include "lib/client/usage.h"
 #include "lib/linux/cred.h"
 #include "lib/proto/printable.h"

@@ -1,44 +1,25 @@
 # Commands that query or change a running master.
 src_brood_libcli_a_SOURCES += \
-	src/brood/commands/apply.c \
-	src/brood/commands/apply.h \
 	src/brood/commands/attachverb.c \
 	src/brood/commands/boot.c \
 	src/brood/commands/boot.h \
-	src/brood/commands/bootcheck.c \
-	src/brood/commands/bootcheck.h \
-	src/brood/commands/change.c \
 	src/brood/commands/configverb.c \
 	src/brood/commands/describe.c \
 	src/brood/commands/doctor.c \
-	src/brood/commands/eventrules.c \
-	src/brood/commands/eventrules.h \
 	src/brood/commands/execverb.c \
-	src/brood/commands/explain.c \
-	src/brood/commands/explain.h \
 	src/brood/commands/features.c \
 	src/brood/commands/features.h \
 	src/brood/commands/historyverb.c \
-	src/brood/commands/jobwait.c \
-	src/brood/commands/jobwait.h \
 	src/brood/commands/list.c \
 	src/brood/commands/list.h \
 	src/brood/commands/metricsverb.c \
 	src/brood/commands/needs.c \
 	src/brood/commands/needs.h \
 	src/brood/commands/probeverb.c \
-	src/brood/commands/progress.c \
-	src/brood/commands/progress.h \
-	src/brood/commands/repeats.c \
-	src/brood/commands/repeats.h \
 	src/brood/commands/show.c \
 	src/brood/commands/stackverb.c \
 	src/brood/commands/stopall.c \
 	src/brood/commands/stopall.h \
-	src/brood/commands/summary.c \
-	src/brood/commands/summary.h \
-	src/brood/commands/tally.c \
-	src/brood/commands/tally.h \
 	src/brood/commands/topverb.c \
 	src/brood/commands/why.c \
 	src/brood/commands/whydetails.c \

@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "lib/util/clock.h"
-#include "brood/cli.h"
-#include "brood/resolve.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
+#include "brood/target/resolve.h"
 #include "lib/client/findings.h"
 #include "lib/client/overview.h"
 #include "lib/client/promtext.h"

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "lib/util/clock.h"
-#include "brood/cli.h"
-#include "brood/resolve.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
+#include "brood/target/resolve.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/proto/printable.h"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "brood/cli.h"
-#include "brood/resolve.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
+#include "brood/target/resolve.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/proto/printable.h"

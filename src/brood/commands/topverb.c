@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/sibling.h"

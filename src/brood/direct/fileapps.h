@@ -7,7 +7,7 @@
 
 #include "brood/direct/origin.h"
 #include "brood/import/importfile.h"
-#include "brood/start/naming.h"
+#include "brood/target/naming.h"
 
 /* With this in cli->pm2, the file is always PM2's, and "-" is standard input. */
 struct fileapps_input {

@@ -10,7 +10,5 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/direct/preflight.h \
 	src/brood/direct/rival.c \
 	src/brood/direct/rival.h \
-	src/brood/direct/roster.c \
-	src/brood/direct/roster.h \
 	src/brood/direct/update.c \
 	src/brood/direct/update.h

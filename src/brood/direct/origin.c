@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "brood/import/importfile.h"
-#include "brood/start/project.h"
+#include "brood/target/project.h"
 #include "lib/client/member.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/foreign.h"

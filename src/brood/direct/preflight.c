@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/direct/fileapps.h"
 #include "brood/direct/rival.h"
 #include "brood/start/startmaster.h"

@@ -13,8 +13,8 @@
 
 #include "lib/proto/jsonparse.h"
 #include "lib/client/capture.h"
+#include "brood/cli/verb.h"
 #include "brood/import/import.h"
-#include "brood/verb.h"
 
 #define COMPLAINT_MAX 2000
 #define RESULT_FD     3

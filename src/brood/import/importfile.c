@@ -24,7 +24,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "lib/linux/cred.h"
 #include "lib/linux/landlock.h"
 #include "brood/import/import_node.h"

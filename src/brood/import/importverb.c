@@ -10,7 +10,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/replace.h"
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "brood/import/importfile.h"
 

@@ -15,7 +15,7 @@
 #include "lib/util/replace.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "brood/start/saved.h"
+#include "brood/target/saved.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/conf/conf.h"

@@ -5,12 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "brood/cli/systemctl.h"
 #include "brood/commands/boot.h"
-#include "brood/fanout.h"
 #include "brood/pm2/call.h"
-#include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
-#include "brood/systemctl.h"
+#include "brood/target/fanout.h"
+#include "brood/target/saved.h"
 #include "lib/client/member.h"
 #include "lib/linux/cred.h"
 #include "lib/util/fd.h"

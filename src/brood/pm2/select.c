@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "brood/fanout.h"
 #include "brood/import/import.h"
 #include "brood/pm2/call.h"
-#include "brood/resolve.h"
+#include "brood/target/fanout.h"
+#include "brood/target/resolve.h"
 #include "lib/client/member.h"
 #include "lib/proto/printable.h"
 #include "lib/util/cwd.h"

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "brood/direct/roster.h"
 #include "brood/pm2/call.h"
-#include "brood/start/saved.h"
+#include "brood/target/roster.h"
+#include "brood/target/saved.h"
 #include "lib/client/member.h"
 #include "lib/proto/jsonparse.h"
 #include "lib/rundir/savedfile.h"

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "brood/cli.h"
+#include "brood/cli/cli.h"
+#include "brood/cli/session.h"
 #include "brood/commands.h"
-#include "brood/start/conffile.h"
-#include "brood/start/session.h"
+#include "brood/target/conffile.h"
 #include "lib/proto/foreign.h"
 #include "lib/util/cwd.h"
 #include "lib/util/err.h"

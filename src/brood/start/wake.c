@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-#include "brood/cli.h"
-#include "brood/commands/apply.h"
-#include "brood/resolve.h"
-#include "brood/start/conffile.h"
-#include "brood/start/project.h"
+#include "brood/cli/cli.h"
+#include "brood/start/apply.h"
+#include "brood/target/conffile.h"
+#include "brood/target/project.h"
+#include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"

@@ -7,8 +7,8 @@
 
 #include "brood/direct/preflight.h"
 #include "brood/direct/update.h"
-#include "brood/start/program.h"
 #include "brood/supervisorctl/call.h"
+#include "brood/target/program.h"
 #include "lib/client/member.h"
 
 enum group_change { GROUP_UNKNOWN, GROUP_SAME, GROUP_AVAILABLE, GROUP_CHANGED, GROUP_DISAPPEARED };

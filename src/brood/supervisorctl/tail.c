@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "brood/logs/stream.h"
-#include "brood/resolve.h"
-#include "brood/start/conffile.h"
 #include "brood/supervisorctl/call.h"
+#include "brood/target/conffile.h"
+#include "brood/target/resolve.h"
 #include "lib/client/capture.h"
 #include "lib/util/units.h"
 

@@ -1,0 +1,84 @@
+/*
+ * apply: prints the plan of `brood apply`. The master makes it (broodd/api/changes.h).
+ */
+#include "brood/start/apply.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/str.h"
+#include "brood/cli/cli.h"
+#include "lib/client/member.h"
+#include "lib/proto/printable.h"
+
+static enum tint
+tint_of(const char *action)
+{
+	if (strcmp(action, "start") == 0 || strcmp(action, "add") == 0)
+		return TINT_GOOD;
+	if (strcmp(action, "reload") == 0 || strcmp(action, "change") == 0)
+		return TINT_WARN;
+	return strcmp(action, "remove") == 0 ? TINT_BAD : TINT_DIM;
+}
+
+static void
+print_step(const struct cli *cli, const char *action, const char *apps, const char *why)
+{
+	const struct term *t = &cli->term;
+
+	printf("  %s%-6s%s  ", term_on(t->color, tint_of(action)), action, term_off(t->color));
+	term_put(stdout, apps);
+	if (*why) {
+		printf(": ");
+		term_put(stdout, why);
+	}
+	(void)putchar('\n');
+}
+
+void
+apply_print_plan(const struct cli *cli, const json_t *plan)
+{
+	struct str kept = {0};
+	size_t i, steps = 0;
+	const json_t *step;
+
+	if (cli->json)
+		return;
+	json_array_foreach(plan, i, step)
+	{
+		const char *action = text_of(step, "action"), *why = text_of(step, "why");
+		char section[80];
+
+		(void)snprintf(section, sizeof(section), "[%s]", text_of(step, "section"));
+		if (strcmp(action, "keep") != 0)
+			steps++;
+		if (json_object_get(step, "section"))
+			print_step(cli, action, section, why);
+		else if (strcmp(action, "keep") != 0 || *why)
+			print_step(cli, action, text_of(step, "app"), why);
+		else
+			str_addf(&kept, "%s%s", kept.len > 0 ? ", " : "", text_of(step, "app"));
+	}
+	if (kept.len > 0)
+		print_step(cli, "keep", str_text(&kept), "");
+	if (steps == 0)
+		printf("nothing to change\n");
+	(void)fflush(stdout);
+	str_free(&kept);
+}
+
+bool
+apply_changes(const json_t *plan, const char *name)
+{
+	size_t i;
+	const json_t *step;
+
+	json_array_foreach(plan, i, step)
+	{
+		const char *action = text_of(step, "action");
+
+		if (name && strcmp(text_of(step, "app"), name) == 0)
+			return strcmp(action, "start") == 0 || strcmp(action, "reload") == 0;
+	}
+	return false;
+}

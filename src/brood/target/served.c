@@ -1,0 +1,286 @@
+/*
+ * served: asks a master what it runs from (the method "source") and writes that to the saved
+ * instance.
+ */
+#include "brood/target/served.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/cli/cli.h"
+#include "brood/start/savedverb.h"
+#include "brood/target/recipe.h"
+#include "brood/target/saved.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/conf/conftext.h"
+#include "lib/conf/instancefile.h"
+#include "lib/proto/fields.h"
+#include "lib/proto/foreign.h"
+#include "lib/proto/msg.h"
+#include "lib/rundir/savedfile.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+
+#define QUERY_MS 10000
+
+/* ---- asking the master */
+
+/* Returns a new reference. NULL with f->rpc_code RPC_METHOD_NOT_FOUND: the master is too old. */
+static json_t *
+ask_source(const struct instance *in, struct failure *f)
+{
+	json_t *source = client_call(
+	    in->client, "source", json_object(), clock_now_us() + QUERY_MS * UINT64_C(1000), f);
+
+	if (source)
+		fields_restore_texts(source);
+	return source;
+}
+
+static bool
+is_adhoc(const struct instance *in)
+{
+	return json_is_true(json_object_get(client_hello(in->client), "adhoc"));
+}
+
+static void
+add_environment(struct words *out, const json_t *source)
+{
+	const json_t *variable;
+	size_t i;
+
+	json_array_foreach(json_object_get(source, "environment"), i, variable)
+	{
+		if (json_is_string(variable))
+			words_add(out, json_string_value(variable));
+	}
+}
+
+static int
+connect_by_name(const struct cli *cli, const char *name, struct instance *ret)
+{
+	struct instance_scope scope = cli_scope(cli);
+	struct failure ignored = {0};
+	int r;
+
+	scope.instance_name = name;
+	r = instance_pick(scope, NULL, ret, &ignored);
+	failure_done(&ignored);
+	return r;
+}
+
+bool
+served_get_environment(const struct cli *cli, const char *name, struct words *ret)
+{
+	struct failure ignored = {0};
+	struct instance in = {0};
+	json_t *source = connect_by_name(cli, name, &in) == 0 ? ask_source(&in, &ignored) : NULL;
+	size_t before = ret->len;
+
+	add_environment(ret, source);
+	json_decref(source);
+	failure_done(&ignored);
+	instance_done(&in);
+	return ret->len > before && !ret->failed;
+}
+
+void
+served_get_text(const struct instance *in, struct str *out)
+{
+	struct failure ignored = {0};
+	json_t *source = is_adhoc(in) ? ask_source(in, &ignored) : NULL;
+
+	str_add(out, text_of(source, "text"));
+	json_decref(source);
+	failure_done(&ignored);
+}
+
+/* ---- saving */
+
+/* Returns 0, or a negative errno with e. */
+static int
+read_run_file(const struct instance *in, struct str *ret, struct err *e)
+{
+	struct str path = {0};
+	int r;
+
+	str_addf(&path, "%s/%s.conf", in->run_dir, in->name);
+	r = savedfile_read(str_text(&path), ret, e);
+	str_free(&path);
+	return r;
+}
+
+static bool
+has_run_file(const struct instance *in)
+{
+	struct str text = {0};
+	bool has_file = is_adhoc(in) && read_run_file(in, &text, NULL) == 0;
+
+	str_free(&text);
+	return has_file;
+}
+
+static bool
+is_background(const struct instance *in, const json_t *source)
+{
+	return source ? json_is_true(json_object_get(source, "background")) : has_run_file(in);
+}
+
+/* source: NULL for a master that is too old to tell. */
+static int
+save_instance(const struct cli *cli, struct instance *in, const json_t *source, struct failure *f)
+{
+	struct instance_origin o = {.text = json_string_value(json_object_get(source, "text")),
+	    .inherits_env = !is_background(in, source)};
+	struct words all = {0}, env = {0};
+	struct str text = {0};
+	int r = 0;
+
+	add_environment(&all, source);
+	if (all.items || !is_adhoc(in))
+		foreign_add_passable(&env, all.items ? all.items : environ);
+	o.environ = (const char *const *)env.items;
+	if (!is_adhoc(in) && (r = instance_get_status(in, 0, f)) == 0) {
+		o.file = text_of(in->status, "config");
+		o.directory = text_of(in->status, "directory");
+	} else if (r == 0 && !o.text) {
+		if (read_run_file(in, &text, NULL) < 0)
+			r = failure_set(f, CLI_FAILED,
+			    "%s was started by an older `brood run`; use `brood start`", in->name);
+		o.text = str_text(&text);
+	}
+	if (r == 0)
+		r = all.failed || env.failed ? failure_set(f, CLI_SYSTEM, "out of memory")
+		                             : savedverb_keep(cli, in->name, &o, f);
+	str_free(&text);
+	words_free(&all);
+	words_free(&env);
+	return r;
+}
+
+enum when_to_save { SAVE_ALWAYS, SAVE_BACKGROUND, SAVE_SETTLED };
+
+/* The master may save a newer text meanwhile, so this repeats until its answer stays the same. */
+static int
+ask_and_save(const struct cli *cli, struct instance *in, enum when_to_save when, struct failure *f)
+{
+	json_t *source = ask_source(in, f), *saved = NULL;
+	int r = source || f->rpc_code == RPC_METHOD_NOT_FOUND ? 0 : -1;
+	bool is_due = when == SAVE_ALWAYS || is_background(in, source);
+
+	if (when == SAVE_SETTLED && source && strcmp(text_of(source, "state"), "settled") != 0)
+		is_due = false;
+	while (r == 0 && is_due) {
+		r = save_instance(cli, in, source, f);
+		json_decref(saved);
+		saved = source;
+		source = saved && r == 0 ? ask_source(in, f) : NULL;
+		is_due = source && strcmp(text_of(source, "text"), text_of(saved, "text")) != 0;
+	}
+	json_decref(saved);
+	json_decref(source);
+	return r;
+}
+
+/* A master that belongs to another user is that user's to save. */
+static bool
+is_own(const struct instance *in)
+{
+	return in->state == INSTANCE_RUNNING &&
+	       strcmp(text_of(client_hello(in->client), "role"), "admin") == 0;
+}
+
+int
+served_save_all(const struct cli *cli, const char *name, struct failure *f)
+{
+	struct failure ignored = {0};
+	struct instance_list l;
+	bool is_instance;
+	int r = instance_list_scan(cli_scope(cli), NULL, name != NULL, &l, &ignored);
+
+	failure_done(&ignored);
+	if (r < 0)
+		return 0;
+	is_instance = name && (cli->instance_name || instance_list_find(&l, name) ||
+	                          saved_get_boot(saved_run_dir(cli), name) != SAVED_NOT);
+	for (size_t i = 0; i < l.len && r == 0; i++) {
+		struct instance *in = &l.items[i];
+
+		if (!is_own(in))
+			continue;
+		if (!name)
+			r = ask_and_save(cli, in, SAVE_BACKGROUND, f);
+		else if (is_instance ? strcmp(in->name, name) == 0
+		                     : is_adhoc(in) && target_find_app(in->status, name, NULL))
+			r = ask_and_save(cli, in, SAVE_ALWAYS, f);
+	}
+	instance_list_done(&l);
+	return r;
+}
+
+void
+served_save_last(const struct cli *cli, struct instance *in)
+{
+	struct failure f = {0};
+
+	if (is_own(in) && has_run_file(in) &&
+	    saved_get_boot(saved_run_dir(cli), in->name) == SAVED_NOT &&
+	    ask_and_save(cli, in, SAVE_SETTLED, &f) < 0)
+		cli_hint(cli, "warning: %s", str_text(&f.text));
+	failure_done(&f);
+}
+
+/* ---- earlier masters */
+
+bool
+served_by_owner(const struct instance *in)
+{
+	return json_is_true(json_object_get(client_hello(in->client), "saves"));
+}
+
+int
+served_edit_file(const struct instance *in, const struct conf_edit *edit, struct str *ret_before,
+    struct failure *f)
+{
+	struct str text = {0};
+	struct err e = {0};
+	int r = read_run_file(in, ret_before, &e);
+
+	if (r == -ENOENT)
+		r = failure_set(
+		    f, CLI_FAILED, "cannot change %s, which was started by `brood run`", in->name);
+	else if (r < 0)
+		r = failure_set(f, CLI_SYSTEM, "%s", e.text);
+	else if (conf_text_edit(str_text(ret_before), edit, &text, &e) < 0)
+		r = failure_set(f, CLI_USAGE, "%s", e.text);
+	else
+		r = recipe_write(in->run_dir, in->name, str_text(&text), f);
+	str_free(&text);
+	return r;
+}
+
+int
+served_settle(const struct cli *cli, struct instance *in, const char *before, struct failure *f)
+{
+	struct failure ignored = {0};
+	const char *text;
+	json_t *source;
+	int r = 0;
+
+	if (!is_own(in) || !has_run_file(in))
+		return 0;
+	if (before)
+		return recipe_write(in->run_dir, in->name, before, f);
+	source = ask_source(in, &ignored);
+	text = json_string_value(json_object_get(source, "text"));
+	/* After a rollback, the file has the text that was rolled back. */
+	if (text)
+		r = recipe_write(in->run_dir, in->name, text, f);
+	if (r == 0)
+		r = save_instance(cli, in, source, f);
+	json_decref(source);
+	failure_done(&ignored);
+	return r;
+}
