@@ -46,7 +46,7 @@ LONG_TESTS =
 LONG_PLAIN_TESTS =
 # The longest tests start first, so that none of them runs alone at the end.
 if !SANITIZERS
-LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/090-load.tap $(LONG_PLAIN_TESTS) \
+LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/scenarios/load.tap $(LONG_PLAIN_TESTS) \
 	tests/node/conformance.tap
 endif
 
@@ -97,7 +97,7 @@ needed_by_tests = $(filter $(UNIT_TESTS),$(TESTS)) \
 	$(if $(filter-out $(UNIT_TESTS) tests/sim/% tests/fuzz/%,$(TESTS)),all-am $(shared_helpers)) \
 	$(if $(filter %/seeds.tap,$(TESTS)),tests/sim/check_sim) \
 	$(if $(filter %/corpora.tap,$(TESTS)),$(FUZZ_TARGETS)) \
-	$(if $(filter %/150-examples.bats,$(TESTS)),$(example_programs))
+	$(if $(filter %/libbrood/examples.bats,$(TESTS)),$(example_programs))
 
 build-tests: config.h
 	$(MAKE) $(AM_MAKEFLAGS) config.h $(needed_by_tests)

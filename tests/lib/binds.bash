@@ -6,7 +6,7 @@
 #	has_unread PID		a message between the master and the keeper is waiting for that one of them
 #	lives_well		starts the master; a reload under load, then the death of a worker, lose nothing
 
-BINDS=$BATS_TEST_DIRNAME/programs/binds.py
+BINDS=$TESTS_DIR/system/programs/binds.py
 
 # A worker answers, and it is one that the master knows.
 # shellcheck disable=SC2120 # tests give it a port

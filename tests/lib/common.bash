@@ -68,10 +68,10 @@
 #	a sanitizer reported anything, or a log shows a failed assertion,
 #	a master broke an invariant or refused a state transition. Masters report these to the file
 #	$BROOD_BUG_LOG, so a test that clears a master's environment must pass that variable on.
-# system/002-teardown.bats plants each of these faults.
+# system/scenarios/teardown.bats plants each of these faults.
 
-: "${top_builddir:=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)/build}"
-: "${top_srcdir:=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)}"
+: "${top_builddir:=$(cd "$BATS_TEST_DIRNAME/../../.." && pwd)/build}"
+: "${top_srcdir:=$(cd "$BATS_TEST_DIRNAME/../../.." && pwd)}"
 TESTS_DIR=$top_srcdir/tests
 TOOLS_DIR=$top_builddir/tests/lib
 

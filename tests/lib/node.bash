@@ -5,7 +5,7 @@
 
 load ../lib/slots
 
-PROGRAM=$BATS_TEST_DIRNAME/programs/cluster.js
+PROGRAM=$TESTS_DIR/system/programs/cluster.js
 
 setup() {
 	common_setup

@@ -9,7 +9,7 @@ go_build() {
 	export GO_BUILD
 	GO_BUILD=$(mktemp -d "${TMPDIR:-/tmp}/brood-go.XXXXXX")
 	chmod 0755 "$GO_BUILD"
-	cd "${top_srcdir:-$BATS_TEST_DIRNAME/../..}/contrib/recipes/$1" || return 1
+	cd "$top_srcdir/contrib/recipes/$1" || return 1
 	HOME=$GO_BUILD GOCACHE=${GOCACHE:-$GO_BUILD/cache} GOFLAGS=-buildvcs=false go build -o "$GO_BUILD/server" .
 }
 

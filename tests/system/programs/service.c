@@ -1,5 +1,5 @@
 /*
- * A libbrood service for 152-libbrood-service.bats.
+ * A libbrood service for libbrood/service.bats.
  *
  *	service THREADS PORT
  *

@@ -1,0 +1,227 @@
+#!/usr/bin/env bats
+# The metrics of programs that know nothing about brood, and what the master decides from them.
+
+load ../../lib/common
+load ../../lib/slots
+load ../../lib/sandbox
+
+# web [KEY...]: a master with one worker of plain.cjs, unless COMMAND, WORKERS or DIRECTORY say otherwise
+web() {
+	need node curl
+	: "${DIRECTORY:=$T}"
+	cp "$TESTS_DIR/system/programs/plain.cjs" "$DIRECTORY"
+	echo 200 > "$DIRECTORY/status"
+	write_conf << END
+[app:web]
+command = ${COMMAND:-node plain.cjs}
+directory = $DIRECTORY
+workers = ${WORKERS:-1}
+stall_after = 10s
+$(printf '%s\n' "$@")
+[env:web]
+PORT = $PORT
+H2_PORT = ${H2_PORT:-}
+END
+	start_master
+	retry_until 30 app_is '.listeners|length > 0' true
+}
+
+# request N PATH: N requests, each on a new connection
+request() {
+	curl -s -H 'Connection: close' "http://127.0.0.1:$PORT$2?[1-$1]" > /dev/null
+}
+
+has_counted() {
+	slot_is 0 '.worker.beat|"\(.requests) \(.errors)"' "$1 $2"
+}
+
+has_metric() {
+	ctl metrics | grep -qx "$1"
+}
+
+other_master() {
+	local now
+
+	now=$(ctl pid 2> /dev/null) && [ "$now" != "$1" ]
+}
+
+@test "requests, 5xx responses, connections and heap are reported; health checks are not counted" {
+	H2_PORT=$PORT
+	free_port
+	web "ready = http:/healthz" "listen = 127.0.0.1:$PORT"
+	retry_until 20 has_counted 0 0
+	[ "$(get /)" = undefined ]
+	request 3 /fail
+	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/fail"
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	retry_until 20 has_counted 5 4
+	retry_until 20 slot_is 0 .worker.beat.conns 1
+	slot_is 0 '.worker.beat.heap_bytes > 1000000' true
+	[[ $(ctl status) =~ HEAP\ +LAG\ +CONNS\ +REQS\ +5XX.*M\ +[0-9.]+m?s\ +1\ +5\ +4$ ]]
+	has_metric 'brood_request_errors_total{app="web"} 4'
+	has_metric 'brood_worker_heap_bytes{app="web",slot="0"} [0-9]*'
+	exec 7>&-
+	retry_until 20 slot_is 0 .worker.beat.conns 0
+}
+
+has_lag() {
+	get '/block?300' > /dev/null
+	slot_is 0 '.worker.beat.lag_us >= 250000' true
+}
+
+# No beat has come for two periods.
+is_silent() {
+	slot_is 0 '.worker.beat.age_ms > 2200' true
+}
+
+@test "a blocked loop shows as lag, and an idle worker stops reporting" {
+	web
+	retry_until 30 has_lag
+	retry_until 60 is_silent
+}
+
+@test "lag is also measured without the addon" {
+	COMMAND="node --no-addons plain.cjs" web
+	run -1 grep brood-node.so "/proc/$(ctl pid web.0)/maps"
+	retry_until 30 has_lag
+}
+
+@test "behind a wrapper, the server reports and the wrapper does not" {
+	echo 'require("child_process").spawn(process.execPath, ["plain.cjs"], {stdio: "inherit"})' \
+		> "$T/wrapper.cjs"
+	COMMAND="sh -c 'node wrapper.cjs; true'" web
+	retry_until 20 has_counted 0 0
+	request 4 /
+	request 2 /fail
+	retry_until 20 has_counted 6 2
+}
+
+@test "a sandboxed worker reports, too" {
+	need_landlock
+	mkdir "$T/app"
+	DIRECTORY=$T/app web "sandbox = yes"
+	request 2 /fail
+	retry_until 20 has_counted 2 2
+}
+
+@test "the processes of a worker add up, and counts outlast a restarted process" {
+	COMMAND="sh -c 'node plain.cjs & echo \$! > first; wait; node plain.cjs'" web
+	request 4 /fail
+	retry_until 20 has_counted 4 4
+	retry_until 20 test -s "$T/first"
+	kill -KILL "$(cat "$T/first")"
+	retry_until 20 ended "$(cat "$T/first")"
+	retry_until 20 get /
+	retry_until 20 has_counted 5 4
+}
+
+scraped() {
+	get /metrics "$HTTP" | grep -qx "$1"
+}
+
+@test "node_preload = no: nothing is injected, and the connections come from the kernel" {
+	HTTP=$PORT
+	free_port
+	web "node_preload = no" "[http]" "listen = 127.0.0.1:$HTTP"
+	run ! grep -aE 'BROOD_METRICS_FIFO|NODE_OPTIONS' "/proc/$(worker 0)/environ"
+	[ -z "$(find "$RUN_DIR" -type p)" ]
+	retry_until 20 scraped 'brood_connections_total{app="web"} 0'
+	request 30 /
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	retry_until 20 scraped 'brood_connections_total{app="web"} 31'
+	retry_until 20 has_metric 'brood_connections{app="web"} 1'
+	[[ $(ctl status web) =~ MEMORY\ +CONNS.*M\ +1$ ]]
+	exec 7>&-
+}
+
+@test "a program's own beats take precedence" {
+	echo 'require("./plain.cjs"); setTimeout(() => process.send({brood: "beat", requests: 77}), 100)' \
+		> "$T/own.cjs"
+	COMMAND="node own.cjs" web
+	retry_until 20 has_counted 77 null
+	request 2 /fail
+	ctl stop web
+	[ "$(app .ended.requests)" = 77 ]
+}
+
+@test "max_requests replaces the worker" {
+	web "max_requests = 20"
+	first=$(worker 0)
+	request 20 /
+	retry_until 20 serves_anew 0 "$first"
+	log_has 'has served [0-9]+ requests \(max_requests = 20\)'
+}
+
+@test "counts survive a reload, an upgrade and a killed master" {
+	web "orphans = keep"
+	request 3 /fail
+	ctl reload web
+	request 2 /
+	retry_until 20 has_metric 'brood_requests_total{app="web"} 5'
+	ctl upgrade
+	request 1 /fail
+	retry_until 20 has_counted 3 1
+	old=$(ctl pid)
+	kill -KILL "$old"
+	request 1 /fail
+	retry_until 20 other_master "$old"
+	retry_until 20 has_counted 4 2
+	retry_until 20 has_metric 'brood_requests_total{app="web"} 7'
+	has_metric 'brood_request_errors_total{app="web"} 5'
+	ctl shutdown
+	wait_master
+}
+
+traffic() {
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 100 -d 0 -t 60000 > /dev/null 3>&- &
+	PIDS+=("$!")
+	retry_until 20 slot_is 0 '.worker.beat.requests >= 50' true
+}
+
+@test "a canary that answers 5xx is drained, and the message has both rates" {
+	WORKERS=2 web
+	traffic
+	old=$(worker 1)
+	echo 500 > "$T/status"
+	run -1 ctl reload --canary 1 --hold 1h web
+	[[ $output == *"the 5xx rate rose from 0.0% to 100.0% (0 of "*"brood resume web"* ]]
+	slot_is 0 .drained true
+	[ "$(worker 1)" = "$old" ]
+	echo 200 > "$T/status"
+	ctl resume web
+	app_is .ready 2
+}
+
+@test "a reload in place to a release that answers 503 succeeds with a warning" {
+	web "min_uptime = 2s"
+	traffic
+	echo 503 > "$T/status"
+	run -0 ctl reload web
+	[[ $output == *"warning: "*" were 5xx"*"brood rollback web"* ]]
+	ctl events --json | grep -q '"errors_rose"'
+}
+
+@test "after a deploy of several apps, the warning about 5xx advises rolling back all of them" {
+	web "min_uptime = 2s" "[app:jobs]" "command = sleep 1000" "workers = 1" "listen = none" "ready = delay:100ms"
+	traffic
+	echo 503 > "$T/status"
+	run -0 ctl deploy
+	[[ $output == *"warning: "*" were 5xx"*"\`brood rollback\`"* ]]
+}
+
+@test "a probation that answers 5xx fails, even if the master is killed in between" {
+	web "probation = 1h" "orphans = keep"
+	traffic
+	# Without requests, the probation cannot end before the master is killed.
+	kill -TERM "${PIDS[-1]}"
+	wait "${PIDS[-1]}" || true
+	echo 503 > "$T/status"
+	ctl reload --no-wait web
+	retry_until 20 app_is .hold.kind probation
+	echo 200 > "$T/status"
+	kill -KILL "$(ctl pid)"
+	traffic
+	retry_until 30 logged 'rose from 0.0% to 100.0% \(0 of .*previous version'
+	ctl shutdown
+	wait_master
+}

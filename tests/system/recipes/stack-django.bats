@@ -1,0 +1,48 @@
+# contrib/recipes/django-celery, from its first deploy to a reboot. lib/stack.bash has the steps.
+
+load ../../lib/common
+load ../../lib/stack
+
+# shellcheck disable=SC2034 # for lib/stack.bash
+WEB_WORKERS=1 STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
+
+setup() {
+	common_setup
+	need gunicorn celery django-admin
+	/usr/bin/python3 -c 'import psycopg2' 2> /dev/null || need python3-psycopg2
+	stack_open django-celery
+}
+
+teardown() {
+	stack_close
+	common_teardown
+}
+
+install_release() {
+	:
+}
+
+# write_migration NAME PREVIOUS OPERATION
+write_migration() {
+	cat > "notes/migrations/$1.py" <<- END
+		from django.db import migrations, models
+
+		class Migration(migrations.Migration):
+		    dependencies = [("notes", "$2")]
+		    operations = [migrations.$3]
+	END
+}
+
+add_title() {
+	write_migration 0002_title 0001_initial 'AddField("note", "title", models.TextField(null=True))'
+	echo '    title = models.TextField(null=True)' >> notes/models.py
+	sed -i 's/create(text=/create(title="new", text=/' notes/urls.py
+}
+
+add_bad_migration() {
+	write_migration 0003_bad 0002_title "RunSQL('$BAD_SQL')"
+}
+
+@test "Django and Celery lose no request and no data in deploys, a rollback and a late boot" {
+	stack_lives
+}
