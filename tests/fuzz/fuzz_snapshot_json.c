@@ -27,7 +27,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fake_cluster_init(&before);
 		fake_cluster_add(&before, "web", 1);
 	}
-	if (snapshot_core_load(record, NOW_US, &x, &e) == 0) {
+	if (snapshot_core_load(record, &x, &e) == 0) {
 		for (size_t i = 0; i < x.apps_len; i++)
 			for (size_t k = 0; k < x.apps[i].generations_len; k++)
 				x.apps[i].generations[k].target =

@@ -360,28 +360,6 @@ START_TEST(a_public_reason_has_neither_output_nor_a_query)
 }
 END_TEST
 
-START_TEST(an_old_reason_is_split_before_the_output)
-{
-	static const char *const rows[][2] = {
-	    {"web.0: exit 4: secret: exit 1: more", "web.0: exit 4"},
-	    {"web.0: killed by SIGKILL: secret", "web.0: killed by SIGKILL"},
-	    {"web.0: timed out after 5s: secret", "web.0: timed out after 5s"},
-	    {"web.0: exit 4; next: retry", "web.0: exit 4; next: retry"},
-	    {"web.0: exit 4:", "web.0: exit 4:"},
-	};
-
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
-		char kept[64] = "", shown[64];
-
-		(void)snprintf(kept, sizeof(kept), "%s", rows[i][0]);
-		reason_convert_old(kept);
-		memcpy(shown, kept, sizeof(shown));
-		ck_assert_str_eq(reason_join(shown), rows[i][0]);
-		ck_assert_str_eq(reason_drop_output(kept), rows[i][1]);
-	}
-}
-END_TEST
-
 int
 main(void)
 {
@@ -406,7 +384,6 @@ main(void)
 	tcase_add_test(tc, f6_an_obituary_without_memory_leaks_nothing);
 	tcase_add_test(tc, an_end_is_told_in_a_few_words);
 	tcase_add_test(tc, an_obituary_as_json_has_code_or_signal);
-	tcase_add_test(tc, an_old_reason_is_split_before_the_output);
 	tcase_add_test(tc, a_public_reason_has_neither_output_nor_a_query);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

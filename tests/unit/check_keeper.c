@@ -319,7 +319,8 @@ START_TEST(next_master_gets_what_is_held)
 	say(KEEPER_HOLD, 41, ends[1]);
 	say(KEEPER_HOLD, 42, ends[1]);
 	say(KEEPER_RECORD, 50, ends[0]);
-	say(KEEPER_DROP, 42, -1);
+	say(KEEPER_HOLD, 42, -1);
+	say(KEEPER_RECORD, 50, ends[0]);
 	door = open_door();
 	ck_assert_int_eq(write(ends[1], "hello", 5), 5);
 	(void)close(ends[0]);

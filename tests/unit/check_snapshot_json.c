@@ -72,7 +72,7 @@ first_app(const json_t *record)
 static void
 load(const json_t *record)
 {
-	ck_assert_msg(snapshot_core_load(record, f.now_us, &x, &e) == 0, "%s", e.text);
+	ck_assert_msg(snapshot_core_load(record, &x, &e) == 0, "%s", e.text);
 	x.apps[0].generations[0].target = (struct core_target){.conf = &f.conf[0], .workers = 3};
 }
 
@@ -147,28 +147,6 @@ START_TEST(rollout_fails_if_its_release_is_gone)
 }
 END_TEST
 
-START_TEST(task_of_an_older_master_starts_over)
-{
-	json_t *record = describe(f.core), *app = first_app(record);
-
-	(void)json_object_del(record, "core");
-	(void)json_object_set_new(app, "last_number", json_integer(2));
-	(void)json_object_set_new(app, "task", json_integer(3));
-	(void)json_object_set_new(app, "task_generation", json_integer(2));
-	(void)json_array_append_new(json_object_get(app, "generations"),
-	    json_pack("{s:i, s:i, s:i, s:I}", "number", 2, "canary", 1, "hold_us", 60000000,
-	        "hold_until_us", (json_int_t)f.now_us + 5000000));
-	f.conf[0].max_surge = 1;
-	load(record);
-	x.apps[0].generations[1].target = x.apps[0].generations[0].target;
-	restore(1000);
-	ck_assert_int_eq(f.core->apps->rollout.state, ROLLOUT_FORWARD);
-	ck_assert_uint_eq(f.core->apps->rollout.to->canary, 1);
-	ck_assert_uint_eq(f.core->apps->rollout.to->hold_us, 5100000);
-	json_decref(record);
-}
-END_TEST
-
 START_TEST(passes_under_an_older_master_are_unknown)
 {
 	json_t *record = describe(f.core);
@@ -189,7 +167,7 @@ is_refused(void (*change)(json_t *app), const char *what)
 	json_t *record = describe(f.core);
 
 	change(first_app(record));
-	ck_assert_int_lt(snapshot_core_load(record, f.now_us, &x, &e), 0);
+	ck_assert_int_lt(snapshot_core_load(record, &x, &e), 0);
 	ck_assert_msg(strstr(e.text, what), "%s", e.text);
 	json_decref(record);
 }
@@ -284,17 +262,6 @@ START_TEST(events_and_deaths_come_back)
 }
 END_TEST
 
-START_TEST(an_older_masters_exit_record_keeps_its_stack)
-{
-	json_t *saved = json_pack("{s:[{s:s, s:i, s:s}]}", "deaths", "app", "web", "slot", 1,
-	    "last_words", "Blocked in spin (app.js:3):\n");
-
-	snapshot_json_load_journal(saved, f.journal);
-	json_decref(saved);
-	ck_assert(journal_obituary(f.journal, "web", 1, 0)->has_stack);
-}
-END_TEST
-
 START_TEST(events_keep_their_numbers_though_older_ones_are_forgotten)
 {
 	struct journal_event event = {.level = 'i', .slot = -1, .text = "hello"};
@@ -382,11 +349,9 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, core_comes_back_whole);
 	tcase_add_test(tc, deadline_that_passed_during_the_gap_is_postponed);
 	tcase_add_test(tc, rollout_fails_if_its_release_is_gone);
-	tcase_add_test(tc, task_of_an_older_master_starts_over);
 	tcase_add_test(tc, passes_under_an_older_master_are_unknown);
 	tcase_add_test(tc, wrong_facts_are_refused);
 	tcase_add_test(tc, events_and_deaths_come_back);
-	tcase_add_test(tc, an_older_masters_exit_record_keeps_its_stack);
 	tcase_add_test(tc, events_keep_their_numbers_though_older_ones_are_forgotten);
 	tcase_add_test(tc, counters_go_on);
 	tcase_add_test(tc, bytes_and_descriptors_are_found);

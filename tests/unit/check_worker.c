@@ -422,8 +422,7 @@ START_TEST(json_that_jansson_rejects_comes_and_goes)
 	forget_said();
 	ck_assert_int_eq(brood_worker_send(t.w, "web", "\"\\u0000\""), 0);
 	hear();
-	ck_assert_str_eq(
-	    t.said, "{\"brood\":\"send_text\",\"to\":\"web\",\"data\":\"\\\"\\\\u0000\\\"\"}\n");
+	ck_assert_str_eq(t.said, "{\"brood\":\"send\",\"to\":\"web\",\"data\":\"\\u0000\"}\n");
 	free_all();
 }
 END_TEST

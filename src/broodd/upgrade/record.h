@@ -3,8 +3,8 @@
  * sockets, apps, workers, clients and counters. Descriptors are in it as numbers, which they have in the other
  * master, too.
  *
- * From the first release that writes it, every later one has to read it: members are added, and none
- * changes its meaning. A record of each release is kept in tests/records.
+ * Every release has to read the records of OLDEST_MASTER and later: members are added, and none changes its
+ * meaning. tests/records has samples.
  */
 #ifndef BROOD_MASTER_RECORD_H
 #define BROOD_MASTER_RECORD_H
@@ -38,6 +38,8 @@ int record_write(
     struct loop *l, enum record_kind kind, struct pieces *pieces, record_fd_fn on_fd, void *arg);
 /* Returns true if the master that wrote the record was killed. record may be NULL. */
 bool record_is_of_killed(const json_t *record);
+/* Returns true if a release before OLDEST_MASTER wrote the record. record_open() refuses it. */
+bool record_is_too_old(const json_t *record);
 /* Reads the record from a file, from its beginning. Returns 0 with a new reference, or a negative errno with a
  * text. */
 int record_read(int fd, json_t **ret, struct err *e);

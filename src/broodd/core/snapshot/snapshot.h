@@ -59,7 +59,7 @@ struct inherited_wait {
 
 struct inherited_core {
 	struct core it; /* it.now_us is the time of the snapshot */
-	/* The old master may have acted after it took the snapshot, or the snapshot is incomplete. */
+	/* The old master may have acted after it took the snapshot. */
 	bool is_stale;
 	struct inherited_app *apps;
 	size_t apps_len;
