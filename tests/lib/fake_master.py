@@ -19,7 +19,7 @@ MODE  normal          answers as a healthy master of one app, "web", with two sl
       two             has two apps, "web" and "v1.2"
       adhoc           made by brood start -- COMMAND
       oom             has events about children that the OOM killer took
-      probed=VERSION  is that version, and reports a rollout of an app with a health check
+      version=VERSION says in hello that it is that version
       evil            has control characters in all it says
 It ends when it is told to shut down, or by a signal.
 """
@@ -126,9 +126,9 @@ class Client:
         if MODE == "refuse":
             raise Failure(-32077, "uid 65534 may not control this master")
         return {"protocol": int(VALUE) if MODE == "protocol" else 1,
-                "version": VALUE if MODE == "probed" else evil("9.9.9"),
+                "version": VALUE if MODE == "version" else evil("9.9.9"),
                 "name": NAME, "pid": os.getpid(), "role": "admin", "adhoc": MODE == "adhoc",
-                "unknown_member": [1, 2, 3]}
+                "apps": [{"name": a["name"]} for a in apps()], "unknown_member": [1, 2, 3]}
 
     def status(self, request, params):
         wanted = [a for a in apps() if params.get("app", a["name"]) == a["name"]]
@@ -141,7 +141,7 @@ class Client:
                 "cpus": 2, "apps": wanted}
 
     def help(self, request, params):
-        return {"methods": [{"name": "reload", "params": "app?, wait?, update_env?"},
+        return {"methods": [{"name": "reload", "params": "app?, wait?, update_env?, environment?"},
                             {"name": "start", "params": "app, wait?"}]}
 
     def ping(self, request, params):
@@ -152,8 +152,6 @@ class Client:
         out.update(config={evil("command"): "node server.js", "workers": "2"},
                    metrics=[{"name": "jobs_total", "type": "counter", "labels": "", "value": 5}],
                    last_deaths=[obituary()])
-        if MODE == "probed":
-            out.update(config={"probe": "http:/", "ready": "auto"}, monitored=True)
         return out
 
     def why(self, request, params):
@@ -170,15 +168,15 @@ class Client:
     def operation(self, request, params):
         if not params.get("wait", True):
             return {"accepted": True}
-        if MODE == "probed":
-            self.progress(request, event(0, "generation 7 -> 8", name="rollout_started"))
         self.progress(request, event(0, "starting", name="worker_starting"))
         self.progress(request, event(0, "ready after 14 ms"))
         if MODE == "failing":
             self.progress(request, event(1, "exit 3 before it was ready", "warn", "worker_exit"))
-            raise Failure(-32001, "the new worker of web.1 failed: exit 3",
+            raise Failure(-32001, "the new worker of web.1 failed: exit 3", app="web", slot=1,
                           last_words="Error: no config\n  at main")
         self.progress(request, event(1, "ready after 15 ms"))
+        if "environment" in params:
+            return {"environment": params["environment"]}
         return {"message": request["method"] + " done"}
 
     reload = restart = start = stop = scale = drain = resume = operation

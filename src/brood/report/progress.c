@@ -18,7 +18,6 @@
 #include "brood/report/tally.h"
 #include "brood/start/apply.h"
 #include "lib/client/member.h"
-#include "lib/client/oldmaster.h"
 #include "lib/format/releasename.h"
 #include "lib/proto/printable.h"
 #include "lib/util/words.h"
@@ -313,7 +312,6 @@ flush_plan(struct progress *p, const char *release)
 	if (!p->plan)
 		return;
 	str_add(&p->release, release_name(release) != release ? release : "");
-	oldmaster_complete_plan(p->plan);
 	summary_add_plan(&text, p->cli, p->plan, release);
 	show_above(p, TINT_NONE, str_text(&text));
 	str_free(&text);
@@ -673,7 +671,6 @@ progress_show_message(struct progress *p, const json_t *message)
 	}
 	if (json_is_object(json_object_get(message, "output")))
 		take_step_line(p, json_object_get(message, "output"));
-	oldmaster_complete_event(event);
 	end_attempt(p, event);
 	if (names_planned_release(p, message))
 		flush_plan(p, text_of(event, "release"));

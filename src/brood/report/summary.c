@@ -139,9 +139,7 @@ has_passed_gate(
 		return false;
 	if (seen->ready_by_http == seen->ready)
 		return true;
-	/* Before 0.6.0, `monitored` meant only that the app has a health check. */
-	if (!seen->has_rollout || strcmp(cli->verb->name, "rollback") == 0 ||
-	    strverscmp(text_of(client_hello(client), "version"), "0.6.0") < 0)
+	if (!seen->has_rollout || strcmp(cli->verb->name, "rollback") == 0)
 		return false;
 	app = client_call(
 	    client, "describe", json_pack("{s:s}", "app", name), clock_now_us() + QUERY_US, NULL);
@@ -159,8 +157,7 @@ is_scheduled(const json_t *app)
 	return *text_of(app, "next_run") != '\0';
 }
 
-/* Appends the directory of the app's release. For a scheduled job, the status has only that of its last run,
- * and a master before 0.9.1 does not tell that of the next one. */
+/* Appends the directory of the app's release. For a scheduled job, the status has only that of its last run. */
 static void
 add_release(struct str *out, struct client *client, const json_t *app)
 {

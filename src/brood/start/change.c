@@ -23,7 +23,6 @@
 #include "brood/target/roster.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
-#include "lib/client/oldmaster.h"
 #include "lib/client/overview.h"
 #include "lib/client/usage.h"
 #include "brood/report/jobwait.h"
@@ -53,15 +52,9 @@ struct change {
 	bool waits; /* may take as long as workers take */
 	bool summary; /* ends with what is ready now */
 	bool names_releases; /* the same, with the release of each app */
-	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
-	 * master does not know the method. */
-	const char *label, *unknown;
+	const char *label; /* precedes the result or the reason of a failure; may be NULL */
 	bool hides_plan; /* it could only name the one app */
-	bool quiet; /* a later step prints the result */
 	json_t **ret_result; /* if not NULL, gets a reference to the result, which is not printed */
-	/* For a master that does not save (served.h): its text may change, and what it was before, or NULL. */
-	bool changes_text;
-	const char *before;
 };
 
 /* What the master sends while a change is under way. */
@@ -219,17 +212,14 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 		failure_set(f, CLI_NO_MASTER,
 		    "lost the connection to the master in the middle of the %s; the outcome is unknown",
 		    ch->method);
-	else if (f->rpc_code == RPC_METHOD_NOT_FOUND && ch->unknown) {
-		str_free(&f->text);
-		str_free(&f->summary);
-		str_add(&f->text, ch->unknown);
-	}
 	if (ch->label)
 		add_label(f, ch->label);
 	progress_drop_repeated(progress, &f->last_words);
 	if (ch->summary || ch->names_releases)
 		f->warnings = progress_ref_warnings(progress);
 	cli_fail_with(cli, f);
+	if (f->is_unsupported)
+		return f->exit_code;
 	if ((strcmp(ch->method, "reload") == 0 || strcmp(ch->method, "deploy") == 0) &&
 	    tells_of_conflict(str_text(&f->last_words)) &&
 	    !progress_step_wrote(progress, &f->last_words))
@@ -258,18 +248,14 @@ static void
 print_result(const struct cli *cli, struct target *t, const struct change *ch, const json_t *result, const struct course *course)
 {
 	const char *message = json_string_value(json_object_get(result, "message"));
-	const json_t *running = json_object_get(result, "running");
 
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
-	else if (ch->quiet)
-		return;
 	else if (ch->waits && cli->no_wait)
 		printf("%s accepted\n", ch->method);
 	else if (ch->summary || ch->names_releases)
 		print_summary(course, t, ch->app);
-	else if (strcmp(ch->method, "run_now") == 0 &&
-	         (running ? json_is_true(running) : oldmaster_is_job_running(result)))
+	else if (json_is_true(json_object_get(result, "running")))
 		(void)term_printf(&cli->term, "", "%s: started", ch->app);
 	else if (message) {
 		if (ch->label)
@@ -279,30 +265,15 @@ print_result(const struct cli *cli, struct target *t, const struct change *ch, c
 	}
 }
 
-/* Returns 0, or -1 with ret_unsaved. */
-static int
-save_outcome(const struct cli *cli, struct target *t, const struct change *ch, const json_t *result,
-    const struct failure *f, struct failure *ret_unsaved)
-{
-	if (!ch->changes_text || served_by_owner(&t->instance))
-		return 0;
-	if (result && !cli->no_wait)
-		return served_settle(cli, &t->instance, NULL, ret_unsaved);
-	if (!result && f->rpc_code != 0)
-		return ch->before ? served_settle(cli, &t->instance, ch->before, ret_unsaved) : 0;
-	cli_hint(cli, "Run `brood save %s` once the %s has succeeded.", t->instance.name, ch->method);
-	return 0;
-}
-
 /* Does it all. The exit code. */
 static int
 perform(const struct cli *cli, struct target *t, const struct change *ch)
 {
 	struct course course = {
 	    .cli = cli, .progress = progress_new(cli), .hides_plan = ch->hides_plan};
-	struct failure f = {0}, unsaved = {0};
+	struct failure f = {0};
 	json_t *result;
-	int code = CLI_OK, saved;
+	int code = CLI_OK;
 
 	if (ch->app)
 		(void)json_object_set_new(ch->params, "app", json_shown(ch->app));
@@ -317,12 +288,7 @@ perform(const struct cli *cli, struct target *t, const struct change *ch)
 	progress_finish(course.progress, result ? "" : str_text(&f.text));
 	if (ch->summary || ch->names_releases)
 		progress_add_warnings(course.progress, result);
-	saved = save_outcome(cli, t, ch, result, &f, &unsaved);
-	if (saved < 0 && !result)
-		cli_hint(cli, "warning: %s", str_text(&unsaved.text));
-	if (saved < 0 && result)
-		code = cli_fail_with(cli, &unsaved);
-	else if (result && ch->ret_result)
+	if (result && ch->ret_result)
 		*ch->ret_result = json_incref(result);
 	else if (result)
 		print_result(cli, t, ch, result, &course);
@@ -330,7 +296,6 @@ perform(const struct cli *cli, struct target *t, const struct change *ch)
 		code = explain_failure(cli, t, ch, &f, course.progress);
 	json_decref(result);
 	json_decref(course.plan);
-	failure_done(&unsaved);
 	progress_free(course.progress);
 	failure_done(&f);
 	return code;
@@ -358,9 +323,9 @@ add_release(json_t *params, const struct target *t)
 	return params;
 }
 
-/* Puts the edit into the request or, for an earlier master, into its file. Returns 0, or -1 with f. */
+/* Puts the edit into the request. Returns 0, or -1 with f. */
 static int
-add_edit(const struct cli *cli, struct target *t, struct change *ch, const struct conf_edit *edit, struct str *before,
+add_edit(const struct cli *cli, struct target *t, struct change *ch, const struct conf_edit *edit,
     struct failure *f)
 {
 	struct instance *in = &t->instance;
@@ -371,16 +336,8 @@ add_edit(const struct cli *cli, struct target *t, struct change *ch, const struc
 		return edit_refuse(ch->app ? ch->app : in->name, text_of(in->status, "config"), f);
 	if (ch->app && !target_find_app(in->status, ch->app, NULL))
 		return failure_set(f, CLI_USAGE, "%s has no app \"%s\"", in->name, ch->app);
-	ch->changes_text = true;
 	if (edit->settings && roster_is_supervisord(in))
 		update_warn_of_settings(cli);
-	if (!served_by_owner(in)) {
-		served_save_last(cli, in);
-		if (served_edit_file(in, edit, before, f) < 0)
-			return -1;
-		ch->before = str_text(before);
-		return 0;
-	}
 	put_list(ch->params, "settings", edit->settings);
 	put_list(ch->params, "environment", edit->environ);
 	put_list(ch->params, "variables", edit->variables);
@@ -397,7 +354,6 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 {
 	const struct conf_edit whole = {.text = text};
 	struct failure f = {0};
-	struct str before = {0};
 	struct edit edit;
 	int code, r = edit_init(cli, &edit, &f);
 
@@ -416,7 +372,7 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 		(void)json_object_set_new(
 		    ch->params, "hold_ms", json_integer((json_int_t)cli->hold_ms));
 	if (r == 0 && (text || cli_changes_app(cli)))
-		r = add_edit(cli, t, ch, text ? &whole : &edit.changes, &before, &f);
+		r = add_edit(cli, t, ch, text ? &whole : &edit.changes, &f);
 	if (r < 0) {
 		json_decref(ch->params);
 		code = cli_fail_done(cli, &f);
@@ -424,7 +380,6 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 		code = perform(cli, t, ch);
 	}
 	edit_done(&edit);
-	str_free(&before);
 	return code;
 }
 
@@ -455,74 +410,6 @@ cmd_reload(const struct cli *cli, struct target *t)
 	return reload(cli, t, &ch, NULL);
 }
 
-/* Returns true if a deploy of `only`, or of all apps with NULL, has to start this one. */
-static bool
-needs_start(const json_t *app, const char *only)
-{
-	if (strcmp(text_of(app, "state"), "resting") != 0)
-		return false;
-	return only ? strcmp(text_of(app, "name"), only) == 0
-	            : !json_is_true(json_object_get(app, "no_autostart"));
-}
-
-/* An app may wait for another one, so all are told to start before the first is awaited. */
-static int
-start_stopped(const struct cli *cli, struct target *t, const char *only)
-{
-	struct failure f = {0};
-	json_t *status = client_call(t->instance.client, "status", json_pack("{s:b}", "brief", 1),
-	    cli_deadline_us(cli, QUERY_MS), &f);
-	json_t *apps = json_object_get(status, "apps"), *app;
-	int code = CLI_OK;
-	size_t i, n = 0;
-
-	if (!status)
-		return cli_fail_done(cli, &f);
-	json_array_foreach(apps, i, app)
-	{
-		if (needs_start(app, only) && n++ > 0)
-			json_decref(client_call(t->instance.client, "start",
-			    json_pack("{s:s, s:b}", "app", text_of(app, "name"), "wait", 0),
-			    cli_deadline_us(cli, QUERY_MS), &f));
-	}
-	json_array_foreach(apps, i, app)
-	{
-		if (code == CLI_OK && needs_start(app, only))
-			code = perform(cli, t, &(struct change){.method = "start",
-			                        .app = text_of(app, "name"),
-			                        .params = json_object(),
-			                        .waits = true,
-			                        .quiet = true});
-	}
-	json_decref(status);
-	failure_done(&f);
-	return code;
-}
-
-/* An older master reloads all apps at once, and leaves the stopped ones to its client. */
-static int
-deploy_in_steps(const struct cli *cli, struct target *t, const char *app, const char *text)
-{
-	struct change ch = {.method = "reload", .app = app, .waits = true, .quiet = true};
-	json_t *documents;
-	int code;
-
-	if (cli->dry_run)
-		return cli_fail(cli, CLI_FAILED,
-		    "the master is too old to plan a deploy; run `brood upgrade -i %s` first",
-		    t->instance.name);
-	documents = cli_hold_documents();
-	code = reload(cli, t, &ch, text);
-	if (code == CLI_OK)
-		code = start_stopped(cli, t, app);
-	cli_pass_documents(cli, documents, true);
-	if (code == CLI_OK && !cli->json && cli->no_wait)
-		puts("deploy accepted");
-	else if (code == CLI_OK && !cli->json)
-		print_summary(&(struct course){.cli = cli}, t, app);
-	return code;
-}
-
 int
 deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text)
 {
@@ -533,19 +420,13 @@ deploy_to_master(const struct cli *cli, struct target *t, const char *app, const
 	    .summary = !cli->dry_run,
 	    .hides_plan = !cli->dry_run && json_is_true(json_object_get(hello, "adhoc"))};
 
-	if (!json_is_true(json_object_get(hello, "deploys")))
-		return deploy_in_steps(cli, t, app, text);
 	return reload(cli, t, &ch, text);
 }
 
 int
 cmd_rollback(const struct cli *cli, struct target *t)
 {
-	if (!t->name && !json_is_true(json_object_get(client_hello(t->instance.client), "deploys")))
-		return cli_fail(cli, CLI_USAGE,
-		    "the master is too old to roll back a project; run `brood rollback APP`");
 	return perform(cli, t, &(struct change){.method = "rollback",
-	                        .changes_text = true,
 	                        .app = t->name,
 	                        .params = json_object(),
 	                        .waits = true,
@@ -954,9 +835,6 @@ call_send(const struct cli *cli, struct target *t, const struct payload *data, s
 	else
 		result = client_call_text(
 		    t->instance.client, "send", params.data, cli_deadline_us(cli, QUERY_MS), f);
-	if (!result && data->is_unusual && f->rpc_code == RPC_PARSE_ERROR)
-		failure_set(f, CLI_FAILED,
-		    "the running master is too old for this message; run `brood upgrade` first");
 	str_free(&params);
 	return result;
 }
@@ -1000,24 +878,16 @@ static int
 upgrade(const struct cli *cli, struct target *t, const char *label)
 {
 	char *found = launch_find_broodd(), *program = found ? realpath(found, NULL) : NULL;
-	const char *version = text_of(client_hello(t->instance.client), "version");
-	struct str too_old = {0};
 	int code;
 
-	str_addf(&too_old,
-	    "the master is brood %s, which can't be replaced while it runs: it keeps "
-	    "running; restart it to use the installed version",
-	    version);
 	if (program)
 		code = perform(cli, t, &(struct change){.method = "upgrade",
 		                        .params = json_pack("{s:s}", "program", program),
 		                        .waits = true,
-		                        .label = label,
-		                        .unknown = str_text(&too_old)});
+		                        .label = label});
 	else
 		code =
 		    cli_fail(cli, CLI_SYSTEM, "%s: %s", found ? found : "broodd", strerror(errno));
-	str_free(&too_old);
 	free(found);
 	free(program);
 	return code;

@@ -1,7 +1,5 @@
 # Finds the project, instance and app that a command line means.
 src_brood_libcli_a_SOURCES += \
-	src/brood/target/alias.c \
-	src/brood/target/alias.h \
 	src/brood/target/arguments.c \
 	src/brood/target/arguments.h \
 	src/brood/target/conffile.c \

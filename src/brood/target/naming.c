@@ -31,7 +31,6 @@ struct subject {
 	char *text; /* owned */
 	bool is_path; /* else the name of a package or of one of its scripts */
 	char part[NAMING_SIZE]; /* of the application, such as "worker", or "" */
-	bool is_legacy; /* accents become dashes, and generic names such as "entry" are kept */
 	bool failed; /* no memory */
 };
 
@@ -170,8 +169,7 @@ take_runner(struct subject *s, const struct program_syntax *r, char *const argv[
 	if (i == 0)
 		return;
 	/* Bun's subcommand is optional. It may be followed by a script of package.json. */
-	if (!s->is_legacy && strcmp(r->name, "bun") == 0 && argv[i] &&
-	    strcmp(argv[i], "run") == 0) {
+	if (strcmp(r->name, "bun") == 0 && argv[i] && strcmp(argv[i], "run") == 0) {
 		i = classify_skip_options(argv, i + 1, r->values);
 		if (argv[i] && !strpbrk(argv[i], "./")) {
 			take_package(s, argv, directory);
@@ -259,7 +257,7 @@ cut_ending(char *name)
 /* Returns true if the directory's name does not describe the program in it, as with parts of a
  * source tree, releases and roots. */
 static bool
-is_dull(const struct subject *s, const char *directory)
+is_dull(const char *directory)
 {
 	static const char *const names[] = {"app", "apps", "bin", "build", "cmd", "current", "dist",
 	    "home", "lib", "opt", "out", "release", "releases", "root", "server", "src", "srv",
@@ -268,7 +266,7 @@ is_dull(const struct subject *s, const char *directory)
 	static const char *const generic[] = {
 	    ".next", ".output", "entry", "run", "standalone", NULL};
 
-	if (!s->is_legacy && word_is(directory, generic))
+	if (word_is(directory, generic))
 		return true;
 	return word_is(directory, names) || strspn(directory, "0123456789-_.") == strlen(directory);
 }
@@ -283,26 +281,17 @@ naming_from_text(const char *text, char buf[NAMING_SIZE])
 	str_free(&plain);
 }
 
-static void
-name_text(const struct subject *s, const char *text, char buf[NAMING_SIZE])
-{
-	if (s->is_legacy)
-		recipe_name_from_command(text, buf, NAMING_SIZE);
-	else
-		naming_from_text(text, buf);
-}
-
 /* Replaces a name such as "server" by the name of the nearest directory above path that describes
  * the program. path is absolute; this function shortens it. */
 static void
-name_by_directory(const struct subject *s, char *path, char buf[NAMING_SIZE])
+name_by_directory(char *path, char buf[NAMING_SIZE])
 {
 	char *slash;
 
 	while ((slash = strrchr(path, '/')) && slash > path) {
 		*slash = '\0';
-		if (!is_dull(s, path_base(path))) {
-			name_text(s, path, buf);
+		if (!is_dull(path_base(path))) {
+			naming_from_text(path, buf);
 			return;
 		}
 	}
@@ -318,26 +307,26 @@ name_path(const struct subject *s, const char *directory, char buf[NAMING_SIZE])
 	if (!path)
 		return;
 	cut_ending(path);
-	name_text(s, path, buf);
-	if (word_is(path_base(path), common) || is_dull(s, path_base(path)))
-		name_by_directory(s, path, buf);
+	naming_from_text(path, buf);
+	if (word_is(path_base(path), common) || is_dull(path_base(path)))
+		name_by_directory(path, buf);
 	mem_free(path);
 }
 
 static void
 name_command(struct subject *s, char *const argv[], const char *directory, char buf[NAMING_SIZE])
 {
-	name_text(s, argv[0], buf);
+	naming_from_text(argv[0], buf);
 	find_subject(s, argv, directory, 0);
 	if (!s->failed && s->text && s->is_path)
 		name_path(s, directory, buf);
 	else if (!s->failed && s->text)
-		name_text(s, s->text, buf);
+		naming_from_text(s->text, buf);
 	if (!s->failed && s->part[0]) {
 		char whole[2 * NAMING_SIZE];
 
 		(void)snprintf(whole, sizeof(whole), "%s-%s", buf, s->part);
-		name_text(s, whole, buf);
+		naming_from_text(whole, buf);
 	}
 	/* `brood stop all` stops every app. */
 	if (strcmp(buf, "all") == 0)
@@ -349,14 +338,6 @@ void
 naming_from_command(char *const argv[], const char *directory, char buf[NAMING_SIZE])
 {
 	struct subject s = {0};
-
-	name_command(&s, argv, directory, buf);
-}
-
-void
-naming_with_dashes(char *const argv[], const char *directory, char buf[NAMING_SIZE])
-{
-	struct subject s = {.is_legacy = true};
 
 	name_command(&s, argv, directory, buf);
 }

@@ -13,9 +13,6 @@
  * the directory of the script gives the name instead. directory: the absolute path where the command
  * starts. buf always gets a valid name. */
 void naming_from_command(char *const argv[], const char *directory, char buf[NAMING_SIZE]);
-/* The same with a dash for each letter that has an accent ("k-ln" for köln.py), and with generic names such as
- * "entry" left as they are. Saved instances may have such names. */
-void naming_with_dashes(char *const argv[], const char *directory, char buf[NAMING_SIZE]);
 /* Makes the name of an app out of any text. */
 void naming_from_text(const char *text, char buf[NAMING_SIZE]);
 

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "brood/cli/cli.h"
-#include "brood/target/alias.h"
 #include "brood/target/arguments.h"
 #include "brood/target/project.h"
 #include "brood/target/reach.h"
@@ -372,7 +371,7 @@ target_connect(const struct cli *cli, struct target *t, struct failure *f)
 		target_explain(t, f);
 		return -1;
 	}
-	r = alias_pick(cli, t, f);
+	r = instance_pick(target_scope(cli, t), t->name, &t->instance, f);
 	if ((r < 0 || may_mean_other(t)) && is_absent(cli, t, f)) {
 		instance_done(&t->instance);
 		return -1;

@@ -43,7 +43,6 @@ struct target {
 	const char *name; /* "web" or "web.2", or for some verbs an instance */
 	const char *app; /* name without the slot, after target_connect() */
 	int slot; /* or TARGET_ALL_SLOTS */
-	bool is_renamed; /* the user typed a name that the app had in an earlier version */
 	struct words words; /* arguments of run, start and deploy: a command if name is NULL */
 	const json_t *together; /* deploy: the names of all the apps that go in one request */
 	struct target *next; /* for the verbs that take several apps at once */

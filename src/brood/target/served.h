@@ -1,7 +1,6 @@
 /*
  * served: saves an instance as its master runs it. A background master does that by itself. This is
- * for `brood enable`, which also takes masters in the foreground, and for masters of earlier
- * versions, which neither save nor take changes in a request.
+ * for `brood enable`, which also takes masters in the foreground.
  */
 #ifndef BROOD_CLI_SERVED_H
 #define BROOD_CLI_SERVED_H
@@ -12,7 +11,6 @@
 #include "lib/util/words.h"
 
 struct cli;
-struct conf_edit;
 struct failure;
 struct instance;
 
@@ -29,16 +27,5 @@ bool served_get_environment(const struct cli *cli, const char *name, struct word
 
 /* Appends the text of a running instance that has no file, if the master provides it. */
 void served_get_text(const struct instance *in, struct str *out);
-
-/* Returns true if the master saves its instance, and takes changes in the request. */
-bool served_by_owner(const struct instance *in);
-/* For an earlier master: rewrites the file that its next reload reads, and appends the old text to
- * ret_before. Returns 0, or -1 with f. */
-int served_edit_file(const struct instance *in, const struct conf_edit *edit,
-    struct str *ret_before, struct failure *f);
-/* For an earlier master, after an operation has ended: puts back `before` if that is not NULL, and
- * otherwise saves what runs now. Returns 0, or -1 with f. */
-int served_settle(
-    const struct cli *cli, struct instance *in, const char *before, struct failure *f);
 
 #endif

@@ -73,7 +73,7 @@ struct instance instance_take(struct instance *in);
 void instance_list_done(struct instance_list *l);
 
 /* Returns true if the master named that app, or the app of that slot, in its answer to hello. This
- * is cheaper than the status, which has to decide otherwise: older masters name no apps. */
+ * is cheaper than the status. */
 bool instance_named_app(const struct instance *in, const char *target);
 /* Fills in->status if it is not there. 0 or -1 with f. */
 int instance_get_status(struct instance *in, uint64_t deadline_us, struct failure *f);

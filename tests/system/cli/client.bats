@@ -73,21 +73,28 @@ json() {
 	[[ $output == *"may be older"* ]]
 }
 
-@test "upgrade: a master that has no upgrade goes on, and one line says so" {
-	fake
-	run brood upgrade
-	[ "$status" -eq 1 ]
-	[[ $output == "brood: the master is brood 9.9.9, which can't be replaced while it runs: it keeps running"* ]]
-	[ "${#lines[@]}" -eq 1 ]
+@test "a master older than 0.9.1 is listed and shut down; anything else is refused once" {
+	local refusal='the master is brood 0.9.0, and this brood needs 0.9.1 or later; restart it: run `brood shutdown -i web`, then start it again'
+
+	fake version=0.9.0
+	run -0 brood ls
+	[[ $output == *web*ready* ]]
+	brood status web
+	for command in reload 'reload web' 'restart web' 'stop web' 'scale web 3' 'why web' 'logs web' 'send web 1' upgrade; do
+		run -1 brood $command
+		[ "$output" = "brood: $refusal" ]
+	done
 	fake silent silent
-	run brood upgrade --all
-	[ "$status" -eq 1 ]
+	run -1 brood upgrade --all
 	[[ ${lines[0]} == "brood: silent: "*"does not answer" ]]
-	[[ ${lines[1]} == "brood: web: the master is brood 9.9.9"* ]]
-	run --separate-stderr brood upgrade --all --json
-	[ "$status" -eq 1 ]
+	[ "${lines[1]}" = "brood: web: $refusal" ]
+	run -1 --separate-stderr brood upgrade --all --json
 	[ "$(json '[(i["name"], i["exit"], i["result"]["error"]["exit"]) for i in d["instances"]]' <<< "$output")" = \
 		"[('silent', 69, 69), ('web', 1, 1)]" ]
+	brood shutdown -i web
+
+	fake version=0.10.0 new
+	brood reload -i new
 }
 
 @test "garbage and nonsense instead of JSON-RPC: 69" {
@@ -267,15 +274,6 @@ json() {
 	[ "$status" -eq 0 ]
 }
 
-@test "a master that reports only that a health check exists is not said to have passed it" {
-	fake probed=0.6.0
-	run -0 brood reload -i web
-	[[ $output == "web: 2/2 ready, health check passed ("* ]]
-	fake probed=0.5.0 old
-	run -0 brood reload -i old
-	[[ $output == "web: 2/2 ready ("* ]]
-}
-
 @test "progress and a last line on success; reason, last words and a hint on failure" {
 	fake
 	run brood reload -v
@@ -434,14 +432,10 @@ json() {
 	[ ! -e "$RUN_DIR/web.conf" ]
 }
 
-@test "reload --update-env rewrites the environment of what start made, and of nothing else" {
-	printf '[app:web]\ncommand = true\n\n[env:web]\nOLD = "1"\n' > "$RUN_DIR/web.conf"
+@test "reload --update-env sends the environment to what start made, and to nothing else" {
 	fake adhoc
-	NEW='a"b' run brood reload --update-env
-	[ "$status" -eq 0 ]
-	grep -q '^NEW = "a\\"b"$' "$RUN_DIR/web.conf"
-	run grep -c '^OLD = ' "$RUN_DIR/web.conf"
-	[ "$output" = 0 ]
+	NEW='a"b' run -0 brood reload --update-env --json
+	[ "$(json '"NEW=a\"b" in d["environment"]' <<< "$output")" = True ]
 	fake normal other
 	run brood reload --update-env -i other
 	[ "$status" -eq 1 ]

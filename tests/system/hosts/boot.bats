@@ -251,18 +251,6 @@ workers_are() {
 	wait "$!"
 }
 
-@test "a bare start works with an older master" {
-	need python3
-	mkdir -p "$RUN_DIR"
-	idle_app web > "$RUN_DIR/web.conf"
-	FAKE_STATE=resting python3 "$TESTS_DIR/lib/fake_master.py" "$RUN_DIR/web.sock" 3>&- &
-	retry_until 20 test -S "$RUN_DIR/web.sock"
-	run -0 brood start -c "$RUN_DIR/web.conf" --json
-	[[ $output == *"start done"* ]]
-	brood shutdown
-	wait "$!"
-}
-
 @test "instances saved by ab0a0fd start whole, in their time zone" {
 	mkdir -p "$BROOD_STATE_DIR"
 	mkdir -m 700 "$BROOD_STATE_DIR/saved"

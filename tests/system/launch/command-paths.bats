@@ -118,18 +118,11 @@ END
 	brood shutdown
 }
 
-@test "a program is named after its script, and found by the name of its interpreter" {
+@test "a program is named after its script, or else after the script's directory" {
 	mkdir -p "$T/mail"
 	printf 'import time\ntime.sleep(600)\n' | tee api.py > "$T/mail/server.py"
 	started -n 1 --set ready=delay:100ms -l unix:"$T/a" -- python3 api.py
-	run -0 --separate-stderr brood status -i python3
-	[[ $output == *api* && $stderr == *"python3 means api"* ]]
-	run -0 --separate-stderr brood restart python3
-	[[ $stderr == *"python3 means api"* ]]
-	run -0 --separate-stderr brood why python3.0
-	[[ $stderr == *"python3.0 means api.0"* ]]
-	run -0 --separate-stderr brood status api
-	[ -z "$stderr" ]
+	brood status api
 
 	run -1 brood start -n 1 -l unix:"$T/b" -- python3 api.py
 	[[ $output == *"an instance named api is already running"*"-a NAME"* ]]
@@ -138,22 +131,15 @@ END
 	started -n 1 --set ready=delay:100ms -l unix:"$T/b" -- python3 server.py
 	run -3 brood status -i nothing
 	run -64 brood reload python3
-	[[ $output == *'"python3" could be any of api, mail'*"-i NAME"* ]]
 	brood shutdown -i api
-	run -0 brood shutdown -i python3
-	[[ $output == *"python3 means mail"* ]]
+	brood shutdown -i mail
 }
 
-@test "letters with accents are plain ones in names, and an instance that has dashes for them keeps its name" {
+@test "letters with accents are plain ones in names" {
 	cd "$T"
-	echo 'exec sleep 1000' | tee köln.sh > zürich.sh
+	echo 'exec sleep 1000' > zürich.sh
 	brood start -l none -- sh zürich.sh 3>&-
-	brood start -a k-ln -l none -- sh köln.sh 3>&-
-	[ "$(brood ls --json | jq -r '[.apps[].name] | join(" ")')" = "k-ln zurich" ]
-	brood shutdown -i k-ln
-	brood start -l none -- sh köln.sh 3>&-
-	[ "$(brood ls --json | jq -r '[.apps[].name] | join(" ")')" = "k-ln zurich" ]
-	brood shutdown -i k-ln
+	[ "$(brood ls --json | jq -r '[.apps[].name] | join(" ")')" = zurich ]
 	brood shutdown -i zurich
 }
 
