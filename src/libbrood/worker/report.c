@@ -20,6 +20,7 @@
 #define BEAT_MS        1000
 #define EARLY_BEAT_MS  100
 #define EARLY_BEATS    10
+#define QUIET_LAG_US   2000
 #define METRICS_MS     100
 #define METRICS_A_TIME 50 /* the master reads 1000 lines a second of one worker */
 #define SERIES_MAX     256 /* so many it keeps of an app */
@@ -61,7 +62,8 @@ note_loop(struct brood_worker *w)
 	*told = now;
 }
 
-static void
+/* Returns the lag that it has reported. */
+static uint64_t
 say_beat(struct brood_worker *w)
 {
 	char line[256], errors[40] = "";
@@ -83,6 +85,7 @@ say_beat(struct brood_worker *w)
 	    (unsigned long long)w->conns, (unsigned long long)w->requests,
 	    (unsigned long long)w->stolen, errors);
 	(void)channel_say(&w->channel, line, (size_t)n, false);
+	return lag_us;
 }
 
 static void
@@ -91,9 +94,12 @@ on_beat(uv_timer_t *timer)
 	struct brood_worker *w = timer->data;
 
 	/* A master that does not read gets one when it does. */
-	if (channel_is_idle(&w->channel))
-		say_beat(w);
-	else
+	if (!channel_is_idle(&w->channel)) {
+		(void)uv_timer_start(timer, on_beat, BEAT_MS, 0);
+		return;
+	}
+	/* Without another beat, a slow turn would remain the last reading of an idle worker. */
+	if (say_beat(w) > QUIET_LAG_US)
 		(void)uv_timer_start(timer, on_beat, BEAT_MS, 0);
 }
 

@@ -80,6 +80,19 @@ is_silent() {
 	retry_until 60 is_silent
 }
 
+@test "an idle worker's lag does not stay at a reading from its start" {
+	echo 'setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120), 300);
+		require("./plain.cjs");' > "$T/slow.cjs"
+	COMMAND="node slow.cjs" web
+	retry_until 60 slot_is 0 '.worker.beat | .age_ms > 2200 and .lag_us < 60000' true
+}
+
+@test "nor does that of a libbrood worker stay at its last slow request" {
+	COMMAND=brood-hello web "listen = 127.0.0.1:$PORT"
+	get '/cpu?ms=120'
+	retry_until 60 slot_is 0 '.worker.beat | .requests > 0 and .age_ms > 2200 and .lag_us < 60000' true
+}
+
 @test "lag is also measured without the addon" {
 	COMMAND="node --no-addons plain.cjs" web
 	run -1 grep brood-node.so "/proc/$(ctl pid web.0)/maps"
