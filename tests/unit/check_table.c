@@ -10,6 +10,7 @@
 #include "run_suite.h"
 
 #include "brood/cli/table.h"
+#include "lib/util/str.h"
 
 static const struct column columns[] = {
     {"APP", false, false}, {"PID", true, false}, {"STATE", false, false}, {"NOTE", false, true}};
@@ -157,6 +158,16 @@ START_TEST(colour_takes_no_room)
 }
 END_TEST
 
+START_TEST(a_cut_counts_two_columns_for_a_wide_character)
+{
+	struct str s = {0};
+
+	term_add_cut(&s, "a\xE6\x97\xA5\xE6\x9C\xAC" "b", 4);
+	ck_assert_str_eq(str_text(&s), "a\xE6\x97\xA5");
+	str_free(&s);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -168,6 +179,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_narrower_terminal_loses_columns);
 	tcase_add_test(tc, a_note_that_does_not_fit_goes_below);
 	tcase_add_test(tc, colour_takes_no_room);
+	tcase_add_test(tc, a_cut_counts_two_columns_for_a_wide_character);
 }
 
 int

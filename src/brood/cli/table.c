@@ -8,7 +8,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <wchar.h>
 
 #include "lib/util/array.h"
 #include "lib/util/mem.h"
@@ -40,23 +39,6 @@ struct table {
 	size_t column; /* of the next cell in the last row */
 };
 
-/* Returns the length of the first character of text, or 0 if it cannot be shown in the user's locale.
- * *ret_width: its width on the terminal. */
-static size_t
-measure_char(const char *text, size_t len, size_t *ret_width)
-{
-	mbstate_t state = {0};
-	wchar_t c;
-	size_t n;
-	int width;
-
-	term_use_locale();
-	n = mbrtowc(&c, text, len, &state);
-	width = n > 0 && n <= len ? wcwidth(c) : -1;
-	*ret_width = width > 0 ? (size_t)width : 0;
-	return width >= 0 ? n : 0;
-}
-
 static bool
 is_printable_ascii(const char *text, size_t len)
 {
@@ -79,8 +61,7 @@ add_shown(struct str *out, const char *text)
 	}
 	str_add_escaped(&escaped, text, len);
 	for (size_t i = 0; i < escaped.len; i += n) {
-		n = measure_char(escaped.data + i, escaped.len - i, &columns);
-		if (n > 0) {
+		if (term_measure(escaped.data + i, escaped.len - i, &n, &columns)) {
 			str_add_n(out, escaped.data + i, n);
 		} else {
 			str_addf(out, "\\x%02x", (unsigned char)escaped.data[i]);
@@ -293,7 +274,7 @@ cut(const struct table *tb, struct cell *c, size_t width)
 	const char *text = tb->text.data + c->at;
 	size_t len = 0, all = 0, n, columns;
 
-	while (len < c->len && (n = measure_char(text + len, c->len - len, &columns)) > 0 &&
+	while (len < c->len && term_measure(text + len, c->len - len, &n, &columns) &&
 	       all + columns <= width) {
 		len += n;
 		all += columns;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/util/err.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/units.h"
 #include "brood/import/import.h"
 
@@ -394,8 +395,7 @@ import_literal(const char *file, const char *text, size_t len, json_t **ret, str
 	struct reader r = {.file = file, .text = text, .at = text, .end = text + len, .e = e};
 	json_t *v;
 
-	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0)
-		r.at += 3;
+	r.at += text_mark_length(text, len);
 	v = value(&r);
 	if (v) {
 		skip(&r);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include "lib/util/colour.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 
@@ -136,19 +137,35 @@ term_put_lines(FILE *f, const char *prefix, const char *text)
 	}
 }
 
+bool
+term_measure(const char *text, size_t len, size_t *ret_len, size_t *ret_width)
+{
+	size_t n = utf8_sequence(text, len);
+	mbstate_t state = {0};
+	int width = 1;
+	wchar_t c;
+
+	if (*text < ' ' || *text > '~') {
+		term_use_locale();
+		width = n > 0 && mbrtowc(&c, text, n, &state) == n ? wcwidth(c) : -1;
+	}
+	*ret_len = n > 0 ? n : 1;
+	*ret_width = width >= 0 ? (size_t)width : 1;
+	return width >= 0;
+}
+
 void
 term_add_cut(struct str *out, const char *text, size_t width)
 {
 	struct str s = {0};
-	size_t at = 0, columns = 0;
+	size_t at, n, columns;
 
 	str_add_escaped(&s, text, strlen(text));
-	/* A column for each code point is not exact for wide ones; a line that is cut too late would
-	 * wrap, so the caller leaves some room. */
-	while (at < s.len && columns < width) {
-		size_t n = utf8_sequence(s.data + at, s.len - at);
-		at += n ? n : 1;
-		columns++;
+	for (at = 0; at < s.len; at += n) {
+		(void)term_measure(s.data + at, s.len - at, &n, &columns);
+		if (columns > width)
+			break;
+		width -= columns;
 	}
 	str_add_n(out, str_text(&s), at);
 	str_free(&s);
@@ -167,22 +184,14 @@ term_add(struct str *out, bool color, enum tint tint, const char *text)
 static size_t
 count_columns(const char *text, size_t len)
 {
-	size_t columns = 0, n;
+	size_t columns = 0, n, width;
 
 	for (size_t i = 0; i < len; i += n) {
-		mbstate_t state = {0};
-		wchar_t c = 0;
-
-		n = 1;
-		if (text[i] == '\033') {
-			n += strcspn(text + i, "m");
-		} else if ((unsigned char)text[i] < 0x80) {
-			columns++;
-		} else if ((unsigned char)text[i] >= 0xC0) {
-			term_use_locale();
-			(void)mbrtowc(&c, text + i, len - i, &state);
-			columns += wcwidth(c) == 2 ? 2 : 1;
-		}
+		n = colour_length(text + i, len - i);
+		if (n > 0)
+			continue;
+		(void)term_measure(text + i, len - i, &n, &width);
+		columns += width;
 	}
 	return columns;
 }

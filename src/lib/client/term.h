@@ -39,6 +39,9 @@ void term_put(FILE *f, const char *text);
 void term_put_n(FILE *f, const char *text, size_t len);
 /* The same with every line of a text of several lines after the prefix. */
 void term_put_lines(FILE *f, const char *prefix, const char *text);
+/* Gives the length and the width of the first character of a text that is not empty. Returns false if the user's
+ * locale cannot show it; its width is then 1. */
+bool term_measure(const char *text, size_t len, size_t *ret_len, size_t *ret_width);
 /* Escaped, in quotes of no kind, cut to width columns: for a line that must not wrap. */
 void term_add_cut(struct str *out, const char *text, size_t width);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/proto/jsonparse.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -29,7 +30,7 @@ load(const struct files *f, const char *directory)
 
 	/* npm takes one that begins with a byte order mark. */
 	if (path && f->read(f->arg, path, PACKAGE_MAX, &text) == 0 && !str_failed(&text)) {
-		size_t bom = strncmp(str_text(&text), "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+		size_t bom = text_mark_length(text.data, text.len);
 
 		package = jsonparse(str_text(&text) + bom, text.len - bom, 0, NULL);
 	}

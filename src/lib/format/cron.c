@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #include "lib/util/err.h"
 #include "lib/util/units.h"
@@ -258,33 +259,17 @@ cron_parse(const char *text, struct cron *ret, struct err *e)
 
 /* --- the calendar -------------------------------------------------------------------------- */
 
-/* Returns the month (1-12) and the day of the month of a day since 1970. The year begins in March
- * here, so that a leap day is its last day. */
-static void
-date_of(int64_t day, unsigned *ret_month, unsigned *ret_mday)
-{
-	int64_t since = day + 719468; /* since 0000-03-01 */
-	int64_t era = (since >= 0 ? since : since - 146096) / 146097;
-	unsigned in_era = (unsigned)(since - era * 146097);
-	unsigned year = (in_era - in_era / 1460 + in_era / 36524 - in_era / 146096) / 365;
-	unsigned in_year = in_era - (365 * year + year / 4 - year / 100);
-	unsigned month = (5 * in_year + 2) / 153;
-
-	*ret_mday = in_year - (153 * month + 2) / 5 + 1;
-	*ret_month = month < 10 ? month + 3 : month - 9;
-}
-
 static bool
 is_day(const struct cron *c, int64_t day)
 {
-	unsigned month, mday, weekday = (unsigned)(((day + 4) % 7 + 7) % 7);
+	time_t noon = (time_t)(day * DAY + DAY / 2); /* leap seconds cannot move it to another day */
 	bool by_date, by_weekday;
+	struct tm date;
 
-	date_of(day, &month, &mday);
-	if (!(c->months >> month & 1))
+	if (!gmtime_r(&noon, &date) || !(c->months >> (date.tm_mon + 1) & 1))
 		return false;
-	by_date = c->days >> mday & 1;
-	by_weekday = c->weekdays >> weekday & 1;
+	by_date = c->days >> date.tm_mday & 1;
+	by_weekday = c->weekdays >> date.tm_wday & 1;
 	return c->any_day || c->any_weekday ? by_date && by_weekday : by_date || by_weekday;
 }
 

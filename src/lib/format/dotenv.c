@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/util/blank.h"
+#include "lib/util/lineiter.h"
 
 #define EXPANDED_MAX (128 * 1024) /* execve(2) refuses a longer variable */
 #define NESTING_MAX  8
@@ -348,7 +349,7 @@ text_wide_encoding(const char *text, size_t len)
 void
 dotenv_init(struct dotenv *d, const char *text, size_t len)
 {
-	size_t mark = len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+	size_t mark = text_mark_length(text, len);
 
 	*d = (struct dotenv){.at = text + mark, .end = text + len, .next_line = 1};
 }

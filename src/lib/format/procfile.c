@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/util/blank.h"
+#include "lib/util/lineiter.h"
 
 static size_t
 name_length(const char *line)
@@ -40,9 +41,7 @@ join_continued(struct procfile_line *l, char *line)
 struct procfile_line
 procfile_lines_of(char *text)
 {
-	bool has_mark = text && strncmp(text, "\xEF\xBB\xBF", 3) == 0;
-
-	return (struct procfile_line){.rest = has_mark ? text + 3 : text};
+	return (struct procfile_line){.rest = text ? text + text_mark_length(text, strlen(text)) : NULL};
 }
 
 bool

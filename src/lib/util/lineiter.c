@@ -17,12 +17,18 @@ line_iter_of_string(const char *text)
 	return line_iter_of(text, strlen(text));
 }
 
+size_t
+text_mark_length(const char *text, size_t len)
+{
+	return len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+}
+
 struct line_iter
 line_iter_of_file(const char *text, size_t len)
 {
-	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0)
-		return line_iter_of(text + 3, len - 3);
-	return line_iter_of(text, len);
+	size_t mark = text_mark_length(text, len);
+
+	return line_iter_of(mark > 0 ? text + mark : text, len - mark);
 }
 
 bool

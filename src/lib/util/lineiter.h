@@ -21,6 +21,9 @@ struct line_iter {
 	size_t rest_len;
 };
 
+/* Returns the length of the UTF-8 byte order mark that the text begins with, or 0. */
+size_t text_mark_length(const char *text, size_t len);
+
 /* The text must outlive the iterator. It may contain NUL bytes, and may be NULL if len is 0. */
 struct line_iter line_iter_of(const char *text, size_t len);
 struct line_iter line_iter_of_string(const char *text);
