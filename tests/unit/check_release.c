@@ -252,10 +252,11 @@ START_TEST(a_release_that_was_saved_with_fewer_links_is_the_same_release)
 	struct release *r = find("command = bash -lc 'cd live && exec sh app'"), *loaded;
 	json_t *saved = release_save(r);
 
-	ck_assert_int_eq(json_object_del(saved, "options_read"), 0);
 	ck_assert_int_eq(json_object_del(saved, "code"), 0);
 	ck_assert_int_eq(json_array_clear(json_object_get(saved, "links")), 0);
 	loaded = release_load(saved, confs[0]->apps[0]);
+	ck_assert_uint_ne(loaded->id.number, r->id.number);
+	loaded = release_rescan(loaded, confs[0]->apps[0]);
 	ck_assert_uint_eq(loaded->id.number, r->id.number);
 	release_unref(loaded);
 	json_decref(saved);

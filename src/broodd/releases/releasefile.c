@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/model/rejection.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/pathscan.h"
 #include "broodd/launch/release.h"
@@ -25,6 +25,7 @@
 #include "lib/util/str.h"
 
 #define FILE_VERSION 1
+#define SINCE_0_3_1  "options_read" /* a member of each release; see migrate_release() */
 
 static const struct field change_fields[] = {
     FIELD_OF(struct deployed, "change", number, FIELD_UINT, INT_MAX),
@@ -57,13 +58,16 @@ save_kept(const struct generation *g)
 {
 	const struct conf *conf = launch_whole_conf(g->launch);
 	struct str text = {0};
-	json_t *o;
+	json_t *release = release_save(launch_get_release(g->launch)), *o;
 
+	if (json_object_set_new(release, SINCE_0_3_1, json_true()) < 0) {
+		json_decref(release);
+		return NULL;
+	}
 	conf_print_app(g->conf, false, true, &text);
 	o = json_pack("{s:o, s:o, s:o*, s:o, s:o}", "name", fields_text(conf->path), "text",
 	    str_failed(&text) ? NULL : fields_text(text.data), "source", fields_text(conf->source),
-	    "old_defaults", record_list_old_defaults(&g->conf, 1), "release",
-	    release_save(launch_get_release(g->launch)));
+	    "old_defaults", record_list_old_defaults(&g->conf, 1), "release", release);
 	str_free(&text);
 	return o;
 }
@@ -138,6 +142,52 @@ releasefile_make(const struct core *c, struct str *out)
 	str_add(out, "}\n");
 }
 
+/* --- the format of 0.3.0 -------------------------------------------------------------------- */
+
+/* Returns 0 without memory. */
+static uint64_t
+find_linked_code(const struct kept_release *kept)
+{
+	struct release *linked = release_find_linked(kept->release, kept->conf->apps[0]);
+	uint64_t code = linked ? linked->id.code : 0;
+
+	release_unref(linked);
+	return code;
+}
+
+static void
+renumber_code(struct app_past *past, uint64_t former, uint64_t now)
+{
+	enum rejection why = rejections_find(&past->rejected, former);
+
+	if (former == 0 || former == now)
+		return;
+	if (past->migrated == former)
+		past->migrated = now;
+	if (why != REJECTION_NONE)
+		rejections_set(&past->rejected, now, why);
+}
+
+/* 0.3.0 saw fewer links and scripts in a command. Without them, the same files would be another release
+ * now, which would displace the previous one. Adding them changes the code of this release and of the
+ * one that its links lead to, so `past` gets the new codes too. Returns false without memory. */
+static bool
+migrate_release(const json_t *saved, struct kept_release *kept, struct app_past *past)
+{
+	uint64_t own, linked;
+
+	if (json_object_get(json_object_get(saved, "release"), SINCE_0_3_1))
+		return true;
+	own = kept->release->id.code;
+	linked = find_linked_code(kept);
+	kept->release = release_rescan(kept->release, kept->conf->apps[0]);
+	if (!kept->release)
+		return false;
+	renumber_code(past, own, kept->release->id.code);
+	renumber_code(past, linked, find_linked_code(kept));
+	return true;
+}
+
 /* --- loading -------------------------------------------------------------------------------- */
 
 static int
@@ -187,10 +237,9 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	    (uint64_t)json_integer_value(json_object_get(o, "migrated_place"));
 	ret->past.migrated_variables =
 	    (uint64_t)json_integer_value(json_object_get(o, "migrated_variables"));
-	rollback_renumber(&ret->served.release->id, &ret->past.migrated, &ret->past.rejected);
-	if (previous)
-		rollback_renumber(
-		    &ret->previous.release->id, &ret->past.migrated, &ret->past.rejected);
+	if (!migrate_release(json_object_get(o, "served"), &ret->served, &ret->past) ||
+	    (previous && !migrate_release(previous, &ret->previous, &ret->past)))
+		return err_set(e, -ENOMEM, "out of memory");
 	return 0;
 }
 
