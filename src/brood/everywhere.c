@@ -10,6 +10,7 @@
 #include "brood/cli/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/stopall.h"
+#include "brood/target/fanout.h"
 #include "brood/target/reach.h"
 #include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
@@ -216,48 +217,4 @@ everywhere_run(const struct cli *cli, const char *name, int *ret_code)
 	if (code >= 0)
 		*ret_code = code;
 	return code >= 0;
-}
-
-/* Returns the instances that fn of everywhere_in_turn() is called for. Their strings belong to running. */
-static struct saved_list
-find_masters(const struct instance_list *running)
-{
-	struct saved_list l = {.items = calloc(running->len + 1, sizeof(*l.items))};
-
-	for (size_t i = 0; l.items && i < running->len; i++) {
-		const struct instance *in = &running->items[i];
-
-		if (in->state == INSTANCE_RUNNING || in->state == INSTANCE_SILENT)
-			l.items[l.len++] = (struct saved){
-			    .name = in->name, .run_dir = (char *)(uintptr_t)in->run_dir};
-	}
-	return l;
-}
-
-int
-everywhere_in_turn(const struct cli *cli, fanout_job_fn fn)
-{
-	struct instance_list running;
-	struct failure f = {0};
-	struct saved_list l;
-	int code;
-
-	if (cli->instance_name)
-		return cli_fail(
-		    cli, CLI_USAGE, "%s takes --all or a name, not both", cli->verb->name);
-	if (instance_list_scan(cli_scope(cli), NULL, false, &running, &f) < 0) {
-		code = cli_fail_with(cli, &f);
-		failure_done(&f);
-		return code;
-	}
-	l = find_masters(&running);
-	if (!l.items)
-		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
-	else
-		code = fanout_run(cli, &l, fn, true);
-	if (l.items && l.len == 0 && !cli->json)
-		puts("no master is running");
-	free(l.items);
-	instance_list_done(&running);
-	return code;
 }

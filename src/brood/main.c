@@ -14,6 +14,7 @@
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
+#include "brood/parse.h"
 #include "brood/target/resolve.h"
 
 /* `signal HUP web`: supervisorctl and PM2 want the signal first. */

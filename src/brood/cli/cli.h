@@ -73,10 +73,6 @@ struct cli {
 	uint64_t started_us;
 };
 
-/* Parses argv into cli. 0, or an exit code >= 0 that was already explained on stderr, as *ret_exit
- * with -1 returned. */
-int cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit);
-void cli_done(struct cli *cli);
 /* Returns the search scope for masters. It borrows from cli. */
 struct instance_scope cli_scope(const struct cli *cli);
 

@@ -6,6 +6,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/cli/elsewhere.h \
 	src/brood/cli/lastwords.c \
 	src/brood/cli/lastwords.h \
+	src/brood/cli/launch.c \
+	src/brood/cli/launch.h \
 	src/brood/cli/manual.c \
 	src/brood/cli/manual.h \
 	src/brood/cli/session.c \

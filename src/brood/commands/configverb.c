@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "brood/cli/cli.h"
+#include "brood/cli/launch.h"
 #include "brood/commands.h"
-#include "brood/start/startmaster.h"
 #include "brood/target/conffile.h"
 #include "brood/target/resolve.h"
 #include "lib/client/member.h"

@@ -8,6 +8,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/direct/origin.h \
 	src/brood/direct/preflight.c \
 	src/brood/direct/preflight.h \
+	src/brood/direct/realpm2.c \
+	src/brood/direct/realpm2.h \
 	src/brood/direct/rival.c \
 	src/brood/direct/rival.h \
 	src/brood/direct/update.c \

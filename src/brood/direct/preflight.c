@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "brood/cli/cli.h"
+#include "brood/cli/launch.h"
 #include "brood/direct/fileapps.h"
 #include "brood/direct/rival.h"
-#include "brood/start/startmaster.h"
 #include "lib/linux/cred.h"
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"

@@ -5,13 +5,10 @@
 #ifndef BROOD_DIRECT_UPDATE_H
 #define BROOD_DIRECT_UPDATE_H
 
-struct cli;
 struct fileapps;
 
 /* Prints the plan, and carries it out unless this is a dry run. `apply` changes only what differs, `start`
  * also starts what is stopped, and the other commands also replace what is running. Returns the exit code. */
 int update_run(struct fileapps *fa);
-/* Says how to make each --set, --single or --plain for a supervisord program permanent. */
-void update_warn_of_settings(const struct cli *cli);
 
 #endif

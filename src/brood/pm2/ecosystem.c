@@ -10,7 +10,7 @@
 #include "brood/direct/direct.h"
 #include "brood/direct/fileapps.h"
 #include "brood/pm2/call.h"
-#include "brood/start/apply.h"
+#include "brood/start/change.h"
 #include "brood/target/conffile.h"
 #include "brood/target/resolve.h"
 #include "brood/target/roster.h"

@@ -7,8 +7,6 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/pm2/listing.c \
 	src/brood/pm2/logrotate.c \
 	src/brood/pm2/pm2verb.c \
-	src/brood/pm2/realpm2.c \
-	src/brood/pm2/realpm2.h \
 	src/brood/pm2/save.c \
 	src/brood/pm2/select.c \
 	src/brood/pm2/state.c \

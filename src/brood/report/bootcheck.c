@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "brood/cli/cli.h"
+#include "brood/cli/launch.h"
 #include "brood/cli/session.h"
-#include "brood/start/startmaster.h"
 #include "brood/target/conffile.h"
 #include "brood/target/saved.h"
 #include "brood/target/served.h"

@@ -1,5 +1,7 @@
 # Tells the user how an operation is going, and why it failed.
 src_brood_libcli_a_SOURCES += \
+	src/brood/report/apply.c \
+	src/brood/report/apply.h \
 	src/brood/report/bootcheck.c \
 	src/brood/report/bootcheck.h \
 	src/brood/report/eventrules.c \

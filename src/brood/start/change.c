@@ -10,15 +10,16 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "brood/direct/update.h"
+#include "brood/cli/launch.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli/cli.h"
 #include "brood/commands.h"
-#include "brood/everywhere.h"
-#include "brood/start/apply.h"
+#include "brood/report/apply.h"
+#include "brood/start/change.h"
+#include "brood/target/fanout.h"
 #include "brood/target/resolve.h"
 #include "brood/target/roster.h"
 #include "lib/client/interrupt.h"
@@ -30,7 +31,6 @@
 #include "brood/report/summary.h"
 #include "brood/start/edit.h"
 #include "brood/start/savedverb.h"
-#include "brood/start/startmaster.h"
 #include "brood/target/project.h"
 #include "brood/target/saved.h"
 #include "brood/target/served.h"
@@ -337,7 +337,7 @@ add_edit(const struct cli *cli, struct target *t, struct change *ch, const struc
 	if (ch->app && !target_find_app(in->status, ch->app, NULL))
 		return failure_set(f, CLI_USAGE, "%s has no app \"%s\"", in->name, ch->app);
 	if (edit->settings && roster_is_supervisord(in))
-		update_warn_of_settings(cli);
+		edit_warn_of_settings(cli);
 	put_list(ch->params, "settings", edit->settings);
 	put_list(ch->params, "environment", edit->environ);
 	put_list(ch->params, "variables", edit->variables);
@@ -907,5 +907,5 @@ upgrade_one(const struct cli *cli, struct target *t)
 int
 cmd_upgrade(const struct cli *cli, struct target *t)
 {
-	return cli->all ? everywhere_in_turn(cli, upgrade_one) : upgrade(cli, t, NULL);
+	return cli->all ? fanout_masters(cli, upgrade_one) : upgrade(cli, t, NULL);
 }

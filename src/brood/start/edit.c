@@ -77,3 +77,15 @@ edit_refuse(const char *app, const char *file, struct failure *f)
 	    "--single and --plain; to change %s, edit %s",
 	    app, file);
 }
+
+void
+edit_warn_of_settings(const struct cli *cli)
+{
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (!word_begins(cli->set.items[i], "master.") &&
+		    !word_ends(cli->set.items[i], "="))
+			cli_hint(cli,
+			    "the next update from the file drops this setting; to keep it, add "
+			    "brood.%s to the program's section",
+			    cli->set.items[i]);
+}

@@ -31,5 +31,7 @@ int edit_check_settings(
 int edit_add_changed(const struct cli *cli, const char *text, struct str *out, struct failure *f);
 /* Explains that an app in a file takes no such changes. Returns -1. */
 int edit_refuse(const char *app, const char *file, struct failure *f);
+/* Says how to make each --set, --single or --plain for a supervisord program permanent. */
+void edit_warn_of_settings(const struct cli *cli);
 
 #endif

@@ -1,8 +1,7 @@
 # Starts masters, and changes what they run.
 src_brood_libcli_a_SOURCES += \
-	src/brood/start/apply.c \
-	src/brood/start/apply.h \
 	src/brood/start/change.c \
+	src/brood/start/change.h \
 	src/brood/start/deploy.c \
 	src/brood/start/edit.c \
 	src/brood/start/edit.h \

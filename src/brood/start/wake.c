@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "brood/cli/cli.h"
-#include "brood/start/apply.h"
+#include "brood/start/change.h"
 #include "brood/target/conffile.h"
 #include "brood/target/project.h"
 #include "brood/target/resolve.h"

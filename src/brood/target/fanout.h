@@ -21,6 +21,10 @@ typedef int (*fanout_job_fn)(const struct cli *cli, struct target *t);
  * instance needs its name and run_dir, and what fn reads. Returns CLI_OK if fn does so for all, CLI_SYSTEM
  * without memory, else CLI_FAILED. TERM is passed on only to a single job for the caller's own app. */
 int fanout_run(const struct cli *cli, const struct saved_list *l, fanout_job_fn fn, bool in_turn);
+/* Runs fn for each master that runs in the run directories, one after the other. A master that does not answer
+ * is one of them, since fn then tells why; one that belongs to somebody else is not. Returns as fanout_run(),
+ * and CLI_USAGE if the command line names an instance. */
+int fanout_masters(const struct cli *cli, fanout_job_fn fn);
 /* Prints the document of fanout_run(). results: an array with an object for each instance, which this function
  * takes. */
 void fanout_print_results(const struct cli *cli, json_t *results);

@@ -1,8 +1,8 @@
 /*
  * realpm2: finds what is left of the real PM2 on this machine, for `brood doctor`. It runs and signals nothing.
  */
-#ifndef BROOD_PM2_REALPM2_H
-#define BROOD_PM2_REALPM2_H
+#ifndef BROOD_DIRECT_REALPM2_H
+#define BROOD_DIRECT_REALPM2_H
 
 struct words;
 

@@ -1,7 +1,7 @@
 /*
  * apply: prints the plan of `brood apply`. The master makes it (broodd/api/changes.h).
  */
-#include "brood/start/apply.h"
+#include "brood/report/apply.h"
 
 #include <stdio.h>
 #include <string.h>

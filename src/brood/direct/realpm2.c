@@ -1,7 +1,7 @@
 /*
  * realpm2: recognizes PM2's daemon by its process title, and its command by where the link leads.
  */
-#include "brood/pm2/realpm2.h"
+#include "brood/direct/realpm2.h"
 
 #include <limits.h>
 #include <stdlib.h>
