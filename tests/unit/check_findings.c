@@ -24,7 +24,7 @@ static const struct {
     {"'state': 'starting', 'down': 'retrying', 'waits_for': 'db'", "are ready: waiting for db;"},
     {"'state': 'resting'", NULL},
     {"'state': 'failed', 'slots': [{'slot': 0, 'state': 'backoff', "
-     "'reason': 'next start in 2s: exit 3'}, {'slot': 1, 'state': 'failed'}]",
+     "'reason': 'next start in 2s: exit 3', 'failure': 'exit 3'}, {'slot': 1, 'state': 'failed'}]",
         "not_ready: web.0 and 1 more are down: exit 3;"},
     {"'state': 'degraded', 'ready': 1, 'workers': 2", "not_ready: 1 of 2 workers are ready;"},
     {"'state': 'exited', 'next_run': 'x', " EXITED, "failed_run: the last run failed: exit 1"},

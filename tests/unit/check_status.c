@@ -10,6 +10,7 @@
 #include "lib/util/str.h"
 #include "fakecluster.h"
 #include "lib/proto/msg.h"
+#include "lib/proto/states.h"
 
 static struct fake_cluster f;
 
@@ -432,6 +433,16 @@ START_TEST(a_thousand_slots_take_little_time)
 }
 END_TEST
 
+START_TEST(clients_know_every_state_of_a_slot)
+{
+	const char *word = slot_state_to_string((enum slot_state)_i);
+	json_t *slot = json_pack("{s:s}", "state", word);
+
+	ck_assert_str_eq(slot_is_to_string(slot_state_of(slot)), word);
+	json_decref(slot);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -448,6 +459,7 @@ main(void)
 	tcase_add_test(tc, who_gets_what_is_shown);
 	tcase_add_test(tc, the_state_of_an_app_is_one_word);
 	tcase_add_test(tc, a_slot_in_trouble_makes_the_app_degraded_then_failed);
+	tcase_add_loop_test(tc, clients_know_every_state_of_a_slot, 0, SLOT_STATE_MAX);
 	tcase_add_test(tc, one_app_can_be_asked_for);
 	tcase_add_test(tc, a_description_has_settings_metrics_and_deaths);
 	tcase_add_test(tc, why_tells_history_and_obituaries);

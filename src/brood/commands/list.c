@@ -25,6 +25,7 @@
 #include "lib/client/usage.h"
 #include "lib/linux/cred.h"
 #include "lib/proto/printable.h"
+#include "lib/proto/states.h"
 #include "lib/util/array.h"
 
 /* What the workers of an app add up to. */
@@ -95,15 +96,15 @@ sum_up(const json_t *app)
 static const char *
 find_trouble(const json_t *slots)
 {
-	const char *state, *reason = "";
+	const char *reason = "";
 	const json_t *slot;
 	size_t i;
 
 	json_array_foreach(slots, i, slot)
 	{
-		state = text_of(slot, "state");
-		if (strcmp(state, "backoff") == 0 || strcmp(state, "failed") == 0 ||
-		    strcmp(state, "exited") == 0)
+		enum slot_is state = slot_state_of(slot);
+
+		if (state == SLOT_IS_BACKOFF || state == SLOT_IS_FAILED || state == SLOT_IS_EXITED)
 			reason = text_of(slot, "reason");
 		if (*reason)
 			break;

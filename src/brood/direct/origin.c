@@ -10,8 +10,7 @@
 
 #include "brood/import/importfile.h"
 #include "brood/target/project.h"
-#include "lib/client/member.h"
-#include "lib/proto/fields.h"
+#include "brood/target/roster.h"
 #include "lib/proto/foreign.h"
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
@@ -61,39 +60,25 @@ add_own_variables(struct origin *o, enum origin_variables which)
 }
 
 static void
-recall_variables(struct origin *o, const json_t *memo)
+recall_variables(struct origin *o, const struct memo *m)
 {
-	const json_t *environment = json_object_get(memo, "environment");
-
-	for (size_t i = 0; i < json_array_size(environment); i++)
-		add_unless_set(o, json_string_value(json_array_get(environment, i)));
+	for (size_t i = 0; i < json_array_size(m->environment); i++)
+		add_unless_set(o, json_string_value(json_array_get(m->environment, i)));
 }
 
 static void
-recall_memo(struct origin *o, const json_t *memo)
+recall_memo(struct origin *o, const struct memo *m)
 {
-	const char *directory = text_of(memo, "directory");
-
-	recall_variables(o, memo);
+	recall_variables(o, m);
 	/* Relative paths in a new release's file must not lead into the old release. */
-	if (!o->directory && access(directory, F_OK) == 0 &&
-	    !project_is_other_release(o->file, text_of(memo, "source")))
-		o->directory = mem_strdup(directory);
-}
-
-/* Returns a new copy of a roster entry's memo, with its texts restored. */
-static json_t *
-copy_memo(const json_t *entry)
-{
-	json_t *memo = json_deep_copy(json_object_get(entry, "memo"));
-
-	fields_restore_texts(memo);
-	return memo;
+	if (!o->directory && access(m->directory, F_OK) == 0 &&
+	    !project_is_other_release(o->file, m->source))
+		o->directory = mem_strdup(m->directory);
 }
 
 /* Returns true if the file has the app's program. Its includes may need the variables that the app remembers. */
 static bool
-has_program_of(const struct origin *o, const char *app, const json_t *memo)
+has_program_of(const struct origin *o, const struct memo *m)
 {
 	struct origin trial = {0};
 	struct words programs = {0};
@@ -101,11 +86,10 @@ has_program_of(const struct origin *o, const char *app, const json_t *memo)
 
 	for (size_t i = 0; i < o->environment.len; i++)
 		words_add(&trial.environment, o->environment.items[i]);
-	recall_variables(&trial, memo);
+	recall_variables(&trial, m);
 	add_own_variables(&trial, ORIGIN_INHERIT);
 	importfile_list_programs(o->file, trial.environment.items, &programs);
-	is_listed = programs.len > 0 && word_is(text_of(json_object_get(memo, "programs"), app),
-	                                    (const char *const *)programs.items);
+	is_listed = programs.len > 0 && word_is(m->program, (const char *const *)programs.items);
 	words_free(&programs);
 	words_free(&trial.environment);
 	return is_listed;
@@ -121,17 +105,16 @@ find_lineage(struct origin *o, json_t *roster)
 
 	json_object_foreach(roster, name, entry)
 	{
-		json_t *memo = copy_memo(entry);
-		const char *source = text_of(memo, "source");
+		struct memo m = roster_get_memo(entry);
+		const char *source = m.source;
 		bool is_same = project_is_same_file(o->file, source);
 
 		if (is_same ||
 		    (!o->lineage && *source && project_is_other_release(o->file, source) &&
-		        has_program_of(o, name, memo))) {
+		        has_program_of(o, &m))) {
 			mem_free(o->lineage);
-			o->lineage = mem_strdup(text_of(memo, "lineage"));
+			o->lineage = mem_strdup(m.lineage);
 		}
-		json_decref(memo);
 	}
 	if (!o->lineage)
 		o->lineage = mem_strdup(o->file);
@@ -140,13 +123,12 @@ find_lineage(struct origin *o, json_t *roster)
 /* Unrelated sites can be in a directory called "releases" too. As for a brood.conf, the evidence is a
  * `current` link or a common program. */
 static bool
-is_from_other_release(const struct origin *o, const json_t *memo)
+is_from_other_release(const struct origin *o, const struct memo *m)
 {
-	const char *source = text_of(memo, "source");
+	const char *source = m->source;
 
 	return *source && project_is_other_release(o->file, source) &&
-	       (project_has_current_link(o->file) ||
-	           strcmp(text_of(memo, "lineage"), o->lineage) == 0);
+	       (project_has_current_link(o->file) || strcmp(m->lineage, o->lineage) == 0);
 }
 
 static int
@@ -161,19 +143,18 @@ find_apps(struct origin *o, json_t *roster)
 		return -ENOMEM;
 	json_object_foreach(roster, name, entry)
 	{
-		json_t *memo = copy_memo(entry);
-		const char *source = text_of(memo, "source");
+		struct memo m = roster_get_memo(entry);
+		const char *source = m.source;
 		bool is_same = project_is_same_file(o->file, source);
 
 		if (is_same && !o->applied_as)
 			o->applied_as = mem_strdup(source);
-		if (is_same || is_from_other_release(o, memo)) {
+		if (is_same || is_from_other_release(o, &m)) {
 			r |= json_object_set(o->apps, name, entry);
-			recall_memo(o, memo);
+			recall_memo(o, &m);
 		} else if (!o->neighbor && *source && project_is_other_release(o->file, source)) {
 			o->neighbor = mem_strdup(source);
 		}
-		json_decref(memo);
 	}
 	return r < 0 ? -ENOMEM : 0;
 }
@@ -214,13 +195,12 @@ origin_done(struct origin *o)
 }
 
 void
-origin_add_to_memo(const struct origin *o, json_t *memo)
+origin_add_to_memo(const struct origin *o, struct memo *m)
 {
-	json_t *environment = json_array();
-
+	m->environment = json_array();
 	for (size_t i = 0; i < o->environment.len; i++)
-		(void)json_array_append_new(environment, fields_text(o->environment.items[i]));
-	(void)json_object_set_new(memo, "environment", environment);
-	(void)json_object_set_new(memo, "directory", fields_text(o->directory));
-	(void)json_object_set_new(memo, "lineage", fields_text(o->lineage));
+		(void)json_array_append_new(
+		    m->environment, json_string_nocheck(o->environment.items[i]));
+	m->directory = o->directory;
+	m->lineage = o->lineage;
 }

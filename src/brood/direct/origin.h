@@ -11,6 +11,8 @@
 
 #include "lib/util/words.h"
 
+struct memo;
+
 struct origin {
 	char *file, *directory; /* absolute */
 	char *applied_as; /* the path by which an app knows this very file, or NULL */
@@ -30,8 +32,8 @@ enum origin_variables {
 /* Returns 0 or a negative errno. Call origin_done() in either case. */
 int origin_load(const char *file, json_t *roster, enum origin_variables which, struct origin *ret);
 void origin_done(struct origin *o);
-/* Adds the directory, environment and lineage to an app's memo (roster.h). */
-void origin_add_to_memo(const struct origin *o, json_t *memo);
+/* Adds the directory, environment and lineage to an app's memo. The caller owns m->environment. */
+void origin_add_to_memo(const struct origin *o, struct memo *m);
 /* Returns the value of a variable, or NULL. */
 const char *origin_get_variable(const struct origin *o, const char *name);
 /* Returns true if both paths lead to one file, or to its copies in two releases of a project. */

@@ -207,7 +207,7 @@ add_overrides(const char *text, const struct words *shell, struct words *out, st
 	struct conf *conf =
 	    conffile_load_source((struct conf_source){.path = "", .text = text}, NULL);
 	const struct conf_app *app = conf && conf->apps_len > 0 ? conf->apps[0] : NULL;
-	json_t *memo = roster_parse_memo(text), *assigned = json_object_get(memo, "assigned");
+	json_t *memo = memo_parse(text), *assigned = memo_read(memo, "").assigned;
 	struct words given = {0};
 
 	if (assigned && !getenv("BROOD_APP"))

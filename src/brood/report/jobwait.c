@@ -10,6 +10,7 @@
 #include "brood/cli/cli.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
+#include "lib/proto/states.h"
 #include "lib/util/clock.h"
 #include "lib/util/words.h"
 
@@ -104,7 +105,7 @@ is_success(const json_t *record)
 static enum run_state
 judge_slot(const struct job_slot *s, const json_t *now, const json_t **ret_record)
 {
-	static const char *const busy[] = {"starting", "serving", "backoff", NULL};
+	enum slot_is state = slot_state_of(now);
 	const json_t *records = json_object_get(now, "obituaries"), *failed = NULL;
 	json_int_t retries = number_of(now, "restarts") - number_of(s->before, "restarts");
 
@@ -122,7 +123,8 @@ judge_slot(const struct job_slot *s, const json_t *now, const json_t **ret_recor
 	if (!failed)
 		return RUN_GOING;
 	/* The master also counts a restart when it gives up, and a stop ends the retries. */
-	if (retries >= 0 && word_is(text_of(now, "state"), busy))
+	if (retries >= 0 &&
+	    (state == SLOT_IS_STARTING || state == SLOT_IS_SERVING || state == SLOT_IS_BACKOFF))
 		return RUN_GOING;
 	*ret_record = failed;
 	return RUN_FAILED;

@@ -11,6 +11,7 @@
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/format/releasename.h"
+#include "lib/proto/states.h"
 #include "lib/util/clock.h"
 #include "lib/util/words.h"
 
@@ -231,7 +232,7 @@ print_app_outcome(const struct cli *cli, struct client *client, const json_t *ap
 		    term_off(color));
 		return;
 	}
-	if (overview_app_is_idle(app) || strcmp(state, "resting") == 0) {
+	if (overview_app_is_idle(app) || app_state_of(app) == APP_IS_RESTING) {
 		printf(": %s%s%s\n", term_on(color, TINT_GOOD), term_state_label(state),
 		    term_off(color));
 		return;
@@ -313,8 +314,7 @@ summary_print_failure(
 		if (is_scheduled(app))
 			continue;
 		if (number_of(app, "ready") == 0) {
-			if (!overview_app_is_idle(app) &&
-			    strcmp(text_of(app, "state"), "resting") != 0)
+			if (!overview_app_is_idle(app) && app_state_of(app) != APP_IS_RESTING)
 				str_addf(&down, "%s%s",
 				    down.len ? ", " : "; not ready: ", text_of(app, "name"));
 			continue;

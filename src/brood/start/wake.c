@@ -15,14 +15,15 @@
 #include "lib/client/overview.h"
 #include "lib/client/target.h"
 #include "lib/conf/conf.h"
+#include "lib/proto/states.h"
 
 static bool
 is_stopped(const json_t *status, const struct conf_app *app)
 {
-	static const char *const states[] = {"resting", "stopping", "failed", NULL};
-	const json_t *running = target_find_app(status, app->name, NULL);
+	enum app_is state = app_state_of(target_find_app(status, app->name, NULL));
 
-	return app->autostart && running && word_is(text_of(running, "state"), states);
+	return app->autostart &&
+	       (state == APP_IS_RESTING || state == APP_IS_STOPPING || state == APP_IS_FAILED);
 }
 
 /* While nothing has failed, a boot keeps its migrations and its order. Only a worker may be hanging. */

@@ -13,6 +13,7 @@
 #include "brood/direct/preflight.h"
 #include "brood/direct/rival.h"
 #include "brood/supervisorctl/call.h"
+#include "brood/target/roster.h"
 #include "lib/client/member.h"
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
@@ -86,7 +87,7 @@ find_applied_file(json_t *roster)
 
 	json_object_foreach(roster, name, entry)
 	{
-		const char *source = text_of(json_object_get(entry, "memo"), "source");
+		const char *source = roster_get_memo(entry).source;
 
 		if (*source)
 			return source;

@@ -9,6 +9,7 @@
 #include "brood/direct/update.h"
 #include "brood/supervisorctl/call.h"
 #include "brood/target/program.h"
+#include "brood/target/roster.h"
 #include "lib/client/member.h"
 
 enum group_change { GROUP_UNKNOWN, GROUP_SAME, GROUP_AVAILABLE, GROUP_CHANGED, GROUP_DISAPPEARED };
@@ -19,9 +20,7 @@ enum group_change { GROUP_UNKNOWN, GROUP_SAME, GROUP_AVAILABLE, GROUP_CHANGED, G
 static const char *
 get_active_group(const struct fileapps *fa, const struct fileapp *app)
 {
-	const json_t *memo = json_object_get(json_object_get(fa->origin.apps, app->name), "memo");
-
-	return text_of(json_object_get(memo, "groups"), app->name);
+	return roster_get_memo(json_object_get(fa->origin.apps, app->name)).group;
 }
 
 /* Returns the group that the file puts it in, or "". */
@@ -92,7 +91,7 @@ find_reread_obstacle(const struct supctl *c)
 	/* A truncated file would remove every program. */
 	if (program_foreign_kind(c->file) != FILE_IS_SUPERVISORD)
 		return "is not a supervisord configuration";
-	if (fa->len > 0 && !json_object_get(json_object_get(fa->items[0].known, "memo"), "hash"))
+	if (fa->len > 0 && !roster_get_memo(fa->items[0].known).is_background)
 		return "was read once by `brood run`; restart that command instead";
 	return NULL;
 }

@@ -11,9 +11,8 @@
 #include "brood/target/saved.h"
 #include "brood/target/served.h"
 #include "lib/client/member.h"
-#include "lib/conf/conftext.h"
-#include "lib/proto/jsonparse.h"
 #include "lib/proto/printable.h"
+#include "lib/proto/states.h"
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
@@ -32,16 +31,10 @@ roster_hash_home(const char *pm2_home)
 	return (json_int_t)(hash >> 1);
 }
 
-json_t *
-roster_parse_memo(const char *text)
+struct memo
+roster_get_memo(const json_t *entry)
 {
-	struct str line = {0};
-	json_t *memo;
-
-	conf_text_get_memo(text, &line);
-	memo = jsonparse(str_text(&line), line.len, 0, NULL);
-	str_free(&line);
-	return memo;
+	return memo_read(json_object_get(entry, "memo"), text_of(entry, "name"));
 }
 
 static json_t *
@@ -51,7 +44,7 @@ fetch_memo(const struct instance *in)
 	json_t *memo;
 
 	served_get_text(in, &text);
-	memo = roster_parse_memo(str_text(&text));
+	memo = memo_parse(str_text(&text));
 	str_free(&text);
 	return memo;
 }
@@ -60,7 +53,7 @@ bool
 roster_shares_master(const struct instance *in)
 {
 	json_t *memo = fetch_memo(in);
-	size_t apps = json_object_size(json_object_get(memo, "spellings"));
+	size_t apps = memo_read(memo, "").apps;
 
 	json_decref(memo);
 	return apps > 1;
@@ -70,8 +63,8 @@ bool
 roster_is_pm2_app(const struct instance *in, const char *app)
 {
 	json_t *memo = fetch_memo(in);
-	bool is_pm2 = json_object_get(json_object_get(memo, "spellings"), app) &&
-	              !json_object_get(json_object_get(memo, "groups"), app);
+	struct memo m = memo_read(memo, app);
+	bool is_pm2 = *m.spelling && !*m.group;
 
 	json_decref(memo);
 	return is_pm2;
@@ -81,23 +74,23 @@ bool
 roster_is_supervisord(const struct instance *in)
 {
 	json_t *memo = fetch_memo(in);
-	bool has_programs = json_object_get(memo, "programs") != NULL;
+	bool is_supervisord = memo_read(memo, "").is_supervisord;
 
 	json_decref(memo);
-	return has_programs;
+	return is_supervisord;
 }
 
 /* file is NULL for an instance that has a text. */
 static void
 add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
 {
-	json_t *memo = roster_parse_memo(text);
-	const char *spelling = text_of(json_object_get(memo, "spellings"), app);
+	json_t *memo = memo_parse(text);
+	const char *spelling = memo_read(memo, app).spelling;
 
 	(void)json_object_set_new(roster, app,
-	    json_pack("{s:o, s:o, s:O*, s:s, s:o*}", "instance", json_shown(instance), "text",
-	        json_string_nocheck(text), "memo", memo, "spelling", *spelling ? spelling : app,
-	        "file", file ? json_shown(file) : NULL));
+	    json_pack("{s:s, s:o, s:o, s:O*, s:s, s:o*}", "name", app, "instance",
+	        json_shown(instance), "text", json_string_nocheck(text), "memo", memo, "spelling",
+	        *spelling ? spelling : app, "file", file ? json_shown(file) : NULL));
 	json_decref(memo);
 }
 
@@ -134,8 +127,6 @@ add_running(const struct instance *in, json_t *roster)
 
 		add_entry(roster, text_of(app, "name"), in->name, str_text(&text),
 		    is_adhoc ? NULL : text_of(in->status, "config"));
-		(void)json_object_set(json_object_get(roster, text_of(app, "name")), "state",
-		    json_object_get(app, "state"));
 		(void)json_object_set(json_object_get(roster, text_of(app, "name")), "status",
 		    json_array_get(apps, i));
 	}
@@ -159,31 +150,30 @@ roster_load(const struct cli *cli)
 	return roster;
 }
 
-/* table: the member of the memo that has the name before the colon. */
+/* The name before the colon is that of a group, or else that of a program. */
 static bool
-is_spelled(const json_t *entry, const char *app, const char *table, const char *word)
+is_spelled(const json_t *entry, bool by_group, const char *word)
 {
-	const json_t *memo = json_object_get(entry, "memo");
-	const char *prefix = text_of(json_object_get(memo, table), app);
-	const char *program = text_of(json_object_get(memo, "programs"), app);
+	struct memo m = roster_get_memo(entry);
+	const char *prefix = by_group ? m.group : m.program;
 	const char *spelling = text_of(entry, "spelling");
 	size_t len = strlen(prefix);
 
 	if (len > 0 && word_begins(word, prefix) && word[len] == ':')
 		return word_is(
-		    word + len + 1, (const char *const[]){"*", "", spelling, program, NULL});
+		    word + len + 1, (const char *const[]){"*", "", spelling, m.program, NULL});
 	return strcmp(word, spelling) == 0;
 }
 
 static json_t *
-list_spelled(json_t *roster, const char *table, const char *word)
+list_spelled(json_t *roster, bool by_group, const char *word)
 {
 	json_t *matches = NULL, *entry;
 	const char *app;
 
 	json_object_foreach(roster, app, entry)
 	{
-		if (!is_spelled(entry, app, table, word))
+		if (!is_spelled(entry, by_group, word))
 			continue;
 		if (!matches)
 			matches = json_array();
@@ -199,10 +189,10 @@ roster_match_spelling(const struct cli *cli, const char *word)
 	bool is_literal = name_is_valid(word) || *word == '/' || word_begins(word, "./") ||
 	                  word_begins(word, "../");
 	json_t *roster = is_literal ? NULL : roster_load(cli);
-	json_t *matches = list_spelled(roster, "groups", word);
+	json_t *matches = list_spelled(roster, true, word);
 
 	if (!matches)
-		matches = list_spelled(roster, "programs", word);
+		matches = list_spelled(roster, false, word);
 	json_decref(roster);
 	return matches;
 }
@@ -210,7 +200,6 @@ roster_match_spelling(const struct cli *cli, const char *word)
 bool
 roster_may_run_batches(const json_t *status)
 {
-	return strcmp(text_of(status, "state"), "starting") == 0 &&
-	       number_of(status, "ready") == 0 &&
+	return app_state_of(status) == APP_IS_STARTING && number_of(status, "ready") == 0 &&
 	       json_array_size(json_object_get(status, "listeners")) == 0;
 }

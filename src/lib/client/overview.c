@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "lib/proto/states.h"
 #include "lib/util/str.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
@@ -56,29 +57,28 @@ overview_app_is_step(const json_t *app)
 bool
 overview_app_is_idle(const json_t *app)
 {
-	const char *state = text_of(app, "state");
+	enum app_is state = app_state_of(app);
 
-	return overview_app_is_step(app) || strcmp(state, "done") == 0 ||
-	       strcmp(state, "scheduled") == 0 || strcmp(state, "sleeping") == 0;
+	return overview_app_is_step(app) || state == APP_IS_DONE || state == APP_IS_SCHEDULED ||
+	       state == APP_IS_SLEEPING;
 }
 
 bool
 overview_app_has_failed_run(const json_t *app)
 {
-	const char *state = text_of(app, "state");
+	enum app_is state = app_state_of(app);
 
-	return *text_of(app, "next_run") &&
-	       (strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0);
+	return *text_of(app, "next_run") && (state == APP_IS_FAILED || state == APP_IS_EXITED);
 }
 
 bool
 overview_app_is_well(const json_t *app)
 {
-	const char *state = text_of(app, "state");
+	enum app_is state = app_state_of(app);
 
-	return overview_app_is_idle(app) || strcmp(state, "ready") == 0 ||
-	       strcmp(state, "resting") == 0 || strcmp(state, "drained") == 0 ||
-	       (strcmp(state, "reloading") == 0 &&
+	return overview_app_is_idle(app) || state == APP_IS_READY || state == APP_IS_RESTING ||
+	       state == APP_IS_DRAINED ||
+	       (state == APP_IS_RELOADING &&
 	           number_of(app, "ready") + number_of(app, "done") >= number_of(app, "workers"));
 }
 
@@ -92,32 +92,33 @@ overview_is_stalled(const json_t *worker)
 const char *
 overview_app_label(const json_t *app)
 {
-	const char *state = text_of(app, "state");
+	enum app_is state = app_state_of(app);
 
-	return *text_of(app, "next_run") && strcmp(state, "ready") == 0 ? "running"
-	                                                                : term_state_label(state);
+	return *text_of(app, "next_run") && state == APP_IS_READY
+	           ? "running"
+	           : term_state_label(text_of(app, "state"));
 }
 
 const char *
 overview_slot_label(const json_t *app, const json_t *slot)
 {
 	const json_t *worker = json_object_get(slot, "worker");
-	const char *state = text_of(slot, "state");
-	bool is_resting = strcmp(state, "resting") == 0;
+	enum slot_is state = slot_state_of(slot);
+	bool is_resting = state == SLOT_IS_RESTING;
 
 	if (overview_app_is_step(app) && json_is_object(worker))
 		return "running";
-	if (strcmp(state, "serving") == 0 && *text_of(app, "next_run"))
+	if (state == SLOT_IS_SERVING && *text_of(app, "next_run"))
 		return "running";
-	if (strcmp(state, "serving") == 0)
+	if (state == SLOT_IS_SERVING)
 		return overview_is_stalled(worker) ? "stalled" : "ready";
 	if (is_resting && json_is_true(json_object_get(slot, "drained")))
 		return "drained";
 	if (is_resting && *text_of(app, "next_run"))
 		return "scheduled";
-	if (strcmp(state, "exited") == 0 && overview_app_is_idle(app))
+	if (state == SLOT_IS_EXITED && overview_app_is_idle(app))
 		return text_of(app, "state");
-	return term_state_label(state);
+	return term_state_label(text_of(slot, "state"));
 }
 
 bool

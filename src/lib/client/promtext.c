@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "lib/proto/states.h"
 #include "lib/util/str.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -319,7 +320,7 @@ add_times(struct str *out, const json_t *apps, uint64_t now_ms)
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
 		{
 			add_sample(out, "worker_up", app, number_of(slot, "slot"),
-			    strcmp(text_of(slot, "state"), "serving") == 0);
+			    slot_state_of(slot) == SLOT_IS_SERVING);
 		}
 	}
 	add_head(out, PREFIX "worker_start_time_seconds", "gauge",

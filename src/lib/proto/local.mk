@@ -28,5 +28,7 @@ src_lib_proto_libproto_la_SOURCES = \
 	src/lib/proto/payload.h \
 	src/lib/proto/printable.c \
 	src/lib/proto/printable.h \
+	src/lib/proto/states.c \
+	src/lib/proto/states.h \
 	src/lib/proto/threaddump.c \
 	src/lib/proto/threaddump.h
