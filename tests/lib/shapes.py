@@ -110,6 +110,7 @@ APP = {
     "workers": COUNT, "most_workers": COUNT, "ready": COUNT, "done": COUNT,
     "next_run": maybe(TIME), "next_restart": maybe(TIME), "waits_for": maybe(TEXT), "releasing": BOOL,
     "leaving": COUNT, "starts": COUNT, "deaths": COUNT, "crashes": COUNT,
+    "crashed_ms_ago?": COUNT, "deployed?": BOOL,
     "ended": ENDED,
     "connections?": COUNT, "connections_total?": COUNT,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
@@ -132,6 +133,11 @@ APP = {
     "check_skipped?": TEXT, "check_failed?": {"status": COUNT}, "stopped_for_check?": BOOL,
     "slots": List(SLOT), "spares": List(SPARE),
 }
+FAILURE_KIND = {
+    "kind": one_of("refused release_command not_started exit signal out_of_memory not_ready "
+                   "health_check http_errors other"),
+    "app?": TEXT, "status?": COUNT,
+}
 STATUS = {
     "version": TEXT, "protocol": COUNT, "name": TEXT, "pid": COUNT, "adhoc": BOOL,
     "started": TIME, "uptime_ms": COUNT, "config": TEXT, "directory": TEXT, "run_dir": TEXT,
@@ -139,7 +145,8 @@ STATUS = {
     "limits_cpu?": BOOL,
     "needed_releases?": List({"release": TEXT}),
     "last_deploy?": {"time": TIME, "command": one_of("deploy reload rollback"), "release?": TEXT,
-                     "outcome": one_of("running ok failed unknown")},
+                     "app?": TEXT, "outcome": one_of("running ok failed unknown"),
+                     "failure?": FAILURE_KIND},
     "apps": List(APP),
     # of brood status without a name; the protocol does not have it
     "stopped?": List(TEXT),
@@ -253,7 +260,8 @@ SHAPES = {
         "command": one_of("deploy apply reload restart start rollback"),
         "release?": TEXT, "commit?": TEXT,
         "releases": List({"release": TEXT, "commit?": TEXT, "apps": List(TEXT)}),
-        "duration_ms?": COUNT, "outcome": one_of("ok failed running unknown"), "cause?": TEXT})},
+        "duration_ms?": COUNT, "outcome": one_of("ok failed running unknown"), "cause?": TEXT,
+        "failure?": FAILURE_KIND})},
 }
 
 

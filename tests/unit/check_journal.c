@@ -360,6 +360,38 @@ START_TEST(a_public_reason_has_neither_output_nor_a_query)
 }
 END_TEST
 
+static const struct {
+	const char *reason, *kind;
+	int status;
+} failures[] = {
+    {"web.0: exit 1", "exit", 0},
+    {"web.0: exit 1 during its health check; the previous version is still running", "exit", 0},
+    {"web.0: 100 failed starts within 10s, last: exit 127", "exit", 0},
+    {"web.0: killed by SIGSEGV (core dumped)", "signal", 0},
+    {"web.0: killed by the kernel: out of memory", "out_of_memory", 0},
+    {"web.0: could not exec: No such file or directory", "not_started", 0},
+    {"web.0: killed by SIGTERM: not ready within 30s (ready = fd:9)", "not_ready", 0},
+    {"web.0: exit 0: not ready within 1s (ready = http:/up): 503 Unavailable", "health_check", 503},
+    {"web.0: not ready within 1s (ready = exec:up): exit 1:" REASON_OUTPUT "pin: 404", "not_ready", 0},
+    {"web.0: health check /up failed 3 times: 500", "health_check", 500},
+    {"web.0: health check /up failed: Connection refused", "health_check", 0},
+    {"web: release command: exit 1:" REASON_OUTPUT "the health check is not ready", "release_command", 0},
+    {"the 5xx rate rose from 0.0% to 50.0% (0 of 100, then 50 of 100)", "http_errors", 0},
+    {"interrupted by a rollback", "other", 0},
+};
+
+START_TEST(a_failure_has_a_kind_and_at_most_a_status)
+{
+	json_t *failure = reason_classify("web", failures[_i].reason);
+
+	ck_assert_str_eq(json_string_value(json_object_get(failure, "app")), "web");
+	ck_assert_str_eq(json_string_value(json_object_get(failure, "kind")), failures[_i].kind);
+	ck_assert_int_eq(json_integer_value(json_object_get(failure, "status")), failures[_i].status);
+	ck_assert_uint_eq(json_object_size(failure), failures[_i].status != 0 ? 3 : 2);
+	json_decref(failure);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -385,6 +417,8 @@ main(void)
 	tcase_add_test(tc, an_end_is_told_in_a_few_words);
 	tcase_add_test(tc, an_obituary_as_json_has_code_or_signal);
 	tcase_add_test(tc, a_public_reason_has_neither_output_nor_a_query);
+	tcase_add_loop_test(tc, a_failure_has_a_kind_and_at_most_a_status, 0,
+	    (int)(sizeof(failures) / sizeof(*failures)));
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);

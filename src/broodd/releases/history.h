@@ -26,7 +26,7 @@ void history_done(struct loop *l);
 
 /* Begins an entry, and returns true, if a client's JSON-RPC request can change a release. */
 bool history_begin_request(struct loop *l, const json_t *request, int client_fd);
-/* Begins an entry for the master's own start. */
+/* Begins an entry for the master's own start, which is a deploy if `brood deploy` has caused it. */
 void history_begin_start(struct loop *l);
 /* Begins an entry for a reload by SIGHUP. */
 void history_begin_hangup(struct loop *l);

@@ -63,7 +63,7 @@ history_file() {
 GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 
 @test "each command is listed at once, with or without a master, until the instance is deleted" {
-	local all="start amber ok, deploy birch ok, deploy cedar failed, deploy - failed, rollback amber ok"
+	local all="deploy amber ok, deploy birch ok, deploy cedar failed, deploy - failed, rollback amber ok"
 
 	project web api
 	release amber
@@ -75,10 +75,10 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	[ "$(last '[.user, .commit, .releases[0].apps[]] | join(" ")')" = "$(id -un) $(< current/REVISION) web api" ]
 	release cedar 'exit 37'
 	run -1 brood deploy
-	[[ $(last .cause) == *"exit 37"* ]]
+	[[ $(last .cause) == *"exit 37"* && $(last .failure.kind) == exit ]]
 	echo 'workres = 2' >> brood.conf
 	run -78 brood deploy
-	[[ $(last .cause) == *workres* ]]
+	[[ $(last .cause) == *workres* && $(last .failure.kind) == refused ]]
 	project web api
 	brood rollback
 	[ "$(summary)" = "$all" ]
@@ -95,6 +95,24 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	[ "$(summary)" = "$all, restart delta ok, start delta ok" ]
 	brood delete -i brood
 	[ -z "$(find "$T" -name '*.history*')" ]
+}
+
+@test "a program that starts the master is recorded under the command that was typed" {
+	brood start -a job -n 1 -l none --set ready=delay:1ms -- sleep 600
+	[ "$(last .command)" = start ]
+}
+
+@test "a reload of one app does not replace a failed deploy of others in the status" {
+	project web api
+	release amber
+	brood deploy
+	release birch 'exit 37'
+	run -1 brood deploy
+	release cedar
+	brood reload api
+	brood status --json | json_holds '.last_deploy | .command == "deploy" and .outcome == "failed"'
+	brood reload web
+	brood status --json | json_holds '.last_deploy | .app == "web" and .outcome == "ok"'
 }
 
 @test "commands that nobody waits for get their outcome, and an upgrade keeps it" {
@@ -142,7 +160,7 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 		retry_until 30 last_is "deploy ${ending%:*} ${ending%:*}"
 	done
 	[[ $(last .cause) == *"exit 37"* ]]
-	[ "$(summary)" = "start amber ok, deploy ok ok, deploy failed failed" ]
+	[ "$(summary)" = "deploy amber ok, deploy ok ok, deploy failed failed" ]
 }
 
 @test "the outcome is unknown if no master takes over" {
@@ -160,7 +178,7 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	retry_until 30 last_is "deploy birch unknown"
 	touch go
 	brood deploy
-	[ "$(summary)" = "start amber ok, deploy birch unknown, start birch ok" ]
+	[ "$(summary)" = "deploy amber ok, deploy birch unknown, deploy birch ok" ]
 }
 
 @test "a file that is damaged or cannot be written costs only entries" {

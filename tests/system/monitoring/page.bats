@@ -216,7 +216,7 @@ END
 	ln -sfn 'releases/<img src=x>' current
 	run -1 ctl deploy web
 	retry_until 20 page_has '.apps[0] | .state == "ready" and .rejected_release'
-	retry_until 20 page_has '.last_deploy | .outcome == "failed" and keys == ["command", "outcome", "release", "time"]'
+	retry_until 20 page_has '.last_deploy | .outcome == "failed" and keys == ["app", "command", "failure", "outcome", "release", "time"]'
 	look_once rejected
 	[[ $(seen '.views[0].text') == *"web: the link points to release <img src=x>, which was rejected"* ]]
 	[[ $(seen '.views[0].text') == *"Last deploy, "*" ago: failed (release <img src=x>)"* ]]
