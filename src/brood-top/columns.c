@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/util/units.h"
+#include "lib/client/overview.h"
 #include "lib/client/usage.h"
 
 #define NAME_MIN       4
@@ -24,6 +25,9 @@ static const struct {
     [COLUMN_HEAP] = {"HEAP", 5},
     [COLUMN_REQUESTS] = {"REQ/S", 7},
     [COLUMN_ERRORS] = {"5XX/S", 5},
+    [COLUMN_P50] = {"P50", 6},
+    [COLUMN_P95] = {"P95", 6},
+    [COLUMN_P99] = {"P99", 6},
     [COLUMN_CONNECTIONS] = {"CONNS", 6},
     [COLUMN_NEW_CONNECTIONS] = {"CONN/S", 6},
     [COLUMN_QUEUE] = {"QUEUE", 5},
@@ -33,9 +37,9 @@ static const struct {
 };
 
 /* The columns that a narrow window leaves out, in this order. */
-static const enum column least[] = {COLUMN_HEAP, COLUMN_NEW_CONNECTIONS, COLUMN_LAG, COLUMN_QUEUE,
-    COLUMN_CONNECTIONS, COLUMN_ERRORS, COLUMN_REQUESTS, COLUMN_RESTARTS, COLUMN_UPTIME,
-    COLUMN_READY, COLUMN_MEMORY, COLUMN_CPU, COLUMN_STATE};
+static const enum column least[] = {COLUMN_P99, COLUMN_P50, COLUMN_HEAP, COLUMN_NEW_CONNECTIONS,
+    COLUMN_LAG, COLUMN_QUEUE, COLUMN_CONNECTIONS, COLUMN_P95, COLUMN_ERRORS, COLUMN_REQUESTS,
+    COLUMN_RESTARTS, COLUMN_UPTIME, COLUMN_READY, COLUMN_MEMORY, COLUMN_CPU, COLUMN_STATE};
 
 static int
 width_of_names(const struct top_model *m)
@@ -88,6 +92,15 @@ column_title(enum column column, bool by_worker)
 	return by_worker && column == COLUMN_READY ? "PID" : looks[column].title;
 }
 
+static void
+write_percentile(const struct top_row *r, const char *name, char *buf, size_t size)
+{
+	const json_t *times = r->slot < 0 ? json_object_get(r->status, "response_ms") : NULL;
+	char text[32];
+
+	(void)snprintf(buf, size, "%s", overview_time_text(json_object_get(times, name), text));
+}
+
 void
 column_write(enum column column, const struct top_row *r, char *buf, size_t size)
 {
@@ -128,6 +141,15 @@ column_write(enum column column, const struct top_row *r, char *buf, size_t size
 	case COLUMN_ERRORS:
 		if (r->errors >= 0)
 			(void)snprintf(buf, size, r->errors < 100 ? "%.1f" : "%.0f", r->errors);
+		break;
+	case COLUMN_P50:
+		write_percentile(r, "p50", buf, size);
+		break;
+	case COLUMN_P95:
+		write_percentile(r, "p95", buf, size);
+		break;
+	case COLUMN_P99:
+		write_percentile(r, "p99", buf, size);
 		break;
 	case COLUMN_NEW_CONNECTIONS:
 		if (r->new_connections >= 0)

@@ -38,6 +38,9 @@ check_numbers(const struct msg *m)
 	    m->requests > UINT64_C(1) << 53 || m->stolen > UINT64_C(1) << 53 ||
 	    m->neighbours > MSG_NEIGHBOURS_MAX || !(m->busy >= 0) || m->busy > 1)
 		abort();
+	if (m->has_times != (histogram_percentile_us(&m->times, 99) > 0) ||
+	    m->times.sum_us > HISTOGRAM_COUNT_MAX)
+		abort();
 	if (!(m->metric_value - m->metric_value == 0))
 		abort();
 }

@@ -12,7 +12,11 @@
 #define WORKER(members) "'slots': [{'slot': 1, 'state': 'serving', 'worker': {" members "}}]"
 #define RECENT(members) "'recent_errors': [{" members "}]"
 #define ALL_FAIL        "'errors': 10, 'responses': 10, "
-#define EXITED          "'slots': [{'slot': 0, 'state': 'exited', 'reason': 'exit 1'}]"
+#define TREND(members)  "'response_trend': {" members "}"
+#define BUSY(ms)        WORKER("'busy_for_ms': " #ms)
+#define HEAP(from, to) \
+	WORKER("'heap_growth': {'from_bytes': " #from ", 'to_bytes': " #to ", 'in_ms': 60000}")
+#define EXITED "'slots': [{'slot': 0, 'state': 'exited', 'reason': 'exit 1'}]"
 
 /* Members of an app, with ' for ", and part of its only finding as "kind: text; advice.", or NULL. */
 static const struct {
@@ -58,6 +62,22 @@ static const struct {
     {RECENT(ALL_FAIL "'deployed_ms_ago': 1, 'can_roll_back': true"), "`brood rollback web`."},
     {RECENT(ALL_FAIL "'deployed_ms_ago': 1"), "--level error`."},
     {RECENT("'errors': 1, 'responses': 9}, {'errors': 30, 'responses': 40"), "30 of 40"},
+    {TREND("'responses': 20, 'p95_ms': 42") ", " BUSY(5000),
+        "slow_responses: responses are slow (p95 42ms), and web.1 is busy; see `brood profile web`."},
+    {TREND("'responses': 20, 'p95_ms': 42") ", " BUSY(4999), NULL},
+    {TREND("'responses': 19, 'p95_ms': 42") ", " BUSY(5000), NULL},
+    {TREND("'responses': 99999, 'p95_ms': 24") ", " BUSY(5000), NULL},
+    {TREND("'responses': 20, 'p95_ms': 1200, 'earlier_responses': 20, 'earlier_p95_ms': 0.5"),
+        "(p95 1.2s, up from 0.5ms); check the services that it depends on, or see `brood profile"},
+    {TREND("'responses': 20, 'p95_ms': 990, 'earlier_responses': 20, 'earlier_p95_ms': 1"), NULL},
+    {TREND("'responses': 20, 'p95_ms': 1200, 'earlier_responses': 19, 'earlier_p95_ms': 1"), NULL},
+    {TREND("'responses': 99, 'p95_ms': 25000, 'earlier_responses': 99, 'earlier_p95_ms': 9000"),
+        NULL},
+    {TREND("'responses': 99, 'p95_ms': 25000"), NULL},
+    {HEAP(20971520, 180355072),
+        "growing_heap: the heap of web.1 has grown from 20M to 172M in 1m00s; see `brood heap web.1`."},
+    {HEAP(10000000, 70000000), NULL},
+    {HEAP(200000000, 599000000), NULL},
     {WORKER("'open_fds': 900, 'max_fds': 1000"), "few_descriptors: web.1 is using 900 of its 1000"},
     {WORKER("'open_fds': 899, 'max_fds': 1000"), NULL},
     {WORKER("'skipped_runs': 2"), "so 2 runs were skipped"},

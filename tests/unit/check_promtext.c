@@ -7,9 +7,12 @@
 #include "lib/client/promtext.h"
 
 static const char state[] =
-    "{\"version\": \"1.2\", \"started\": \"2026-01-01T00:00:00.500Z\", \"apps\": ["
+    "{\"version\": \"1.2\", \"started\": \"2026-01-01T00:00:00.500Z\","
+    " \"deploys\": {\"ok\": 3, \"failed\": 0}, \"apps\": ["
     " {\"name\": \"web\", \"workers\": 2, \"starts\": 3, \"deaths\": 3, \"crashes\": 1, \"leaving\": 1, \"generation\": 4,"
     "  \"ended\": {\"requests\": 100, \"cpu_ms\": 500},"
+    "  \"release\": \"/srv/releases/4\\\"2\", \"commit\": \"abc1234\","
+    "  \"response_histogram\": {\"counts\": [1, 2, 4, 8, 0, 0, 0, 16], \"sum_us\": 25000},"
     "  \"metrics\": ["
     "   {\"name\": \"jobs\", \"type\": \"counter\", \"labels\": \"kind=\\\"mail\\\"\", \"value\": 7},"
     "   {\"name\": \"depth\", \"type\": \"gauge\", \"labels\": \"app=\\\"own\\\"\", \"value\": 0.5},"
@@ -59,6 +62,18 @@ static const char *const lines[] = {
     "brood_cpu_seconds_total{app=\"web\"} 3",
     "brood_workers_desired{app=\"a\\\"\\\\b\"} 0",
     "brood_app_last_success_time_seconds{app=\"a\\\"\\\\b\"} 1767225660",
+    "brood_app_release_info{app=\"web\",release=\"4\\\"2\",commit=\"abc1234\"} 1",
+    "brood_deploys_total{result=\"ok\"} 3",
+    "brood_deploys_total{result=\"failed\"} 0",
+    "# TYPE brood_app_response_seconds histogram",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"0.0001\"} 1",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"0.00025\"} 7",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"0.001\"} 15",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"0.0025\"} 31",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"50\"} 31",
+    "brood_app_response_seconds_bucket{app=\"web\",le=\"+Inf\"} 31",
+    "brood_app_response_seconds_sum{app=\"web\"} 0.025",
+    "brood_app_response_seconds_count{app=\"web\"} 31",
     "# TYPE jobs_total counter",
     "jobs_total{kind=\"mail\",app=\"web\"} 7",
     "jobs_total{app=\"a\\\"\\\\b\"} 1",

@@ -43,6 +43,7 @@ look(uint64_t now_us, int web_ms, int requests)
 	    "\"state\": \"ready\", "
 	    "\"pid\": 10, \"cpu_ms\": %d, \"uptime_ms\": 10000, \"memory_bytes\": 1000, \"beat\": {"
 	    "\"requests\": %d, \"errors\": %d, \"conns\": 7, \"lag_us\": 1500, \"heap_bytes\": 500}}}],"
+	    "\"response_ms\": {\"p50\": 0.05, \"p95\": 42, \"p99\": 1300},"
 	    "\"connections\": 6, \"connections_total\": %d},"
 	    "{\"name\": \"bot\", \"state\": \"failed\", \"ready\": 0, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 0, \"worker\": {"
@@ -121,7 +122,7 @@ START_TEST(narrow_window_shows_whole_columns)
 	struct columns c;
 
 	look(100 * SEC, 1000, 0);
-	columns_choose(&c, &model, 110);
+	columns_choose(&c, &model, 130);
 	for (int i = 0; i < COLUMN_MAX; i++)
 		ck_assert_int_gt(c.width[i], 0);
 	columns_choose(&c, &model, 80);
@@ -136,7 +137,7 @@ END_TEST
 START_TEST(unknown_figures_are_blank)
 {
 	static const enum column unknown[] = {COLUMN_HEAP, COLUMN_REQUESTS, COLUMN_ERRORS,
-	    COLUMN_CONNECTIONS, COLUMN_QUEUE, COLUMN_LAG};
+	    COLUMN_CONNECTIONS, COLUMN_QUEUE, COLUMN_LAG, COLUMN_P50, COLUMN_P95, COLUMN_P99};
 	char text[32];
 
 	look(100 * SEC, 1000, 0);
@@ -154,9 +155,24 @@ START_TEST(unknown_figures_are_blank)
 }
 END_TEST
 
+START_TEST(response_times_have_their_unit)
+{
+	char text[32];
+
+	look(100 * SEC, 1000, 0);
+	column_write(COLUMN_P50, &model.rows[0], text, sizeof(text));
+	ck_assert_str_eq(text, "<0.1ms");
+	column_write(COLUMN_P95, &model.rows[0], text, sizeof(text));
+	ck_assert_str_eq(text, "42ms");
+	column_write(COLUMN_P99, &model.rows[0], text, sizeof(text));
+	ck_assert_str_eq(text, "1.3s");
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
+	tcase_add_test(t, response_times_have_their_unit);
 	tcase_add_test(t, narrow_window_shows_whole_columns);
 	tcase_add_test(t, unknown_figures_are_blank);
 	tcase_add_test(t, rates_are_those_since_the_last_look);

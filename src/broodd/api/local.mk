@@ -5,6 +5,8 @@ src_broodd_api_libapi_a_SOURCES = \
 	src/broodd/api/changes.h \
 	src/broodd/api/command.c \
 	src/broodd/api/command.h \
+	src/broodd/api/heaptrend.c \
+	src/broodd/api/heaptrend.h \
 	src/broodd/api/journal.c \
 	src/broodd/api/journal.h \
 	src/broodd/api/json.c \
@@ -19,6 +21,8 @@ src_broodd_api_libapi_a_SOURCES = \
 	src/broodd/api/requestlog.h \
 	src/broodd/api/responses.c \
 	src/broodd/api/responses.h \
+	src/broodd/api/responsetimes.c \
+	src/broodd/api/responsetimes.h \
 	src/broodd/api/status.c \
 	src/broodd/api/stepfeed.c \
 	src/broodd/api/stepfeed.h

@@ -15,6 +15,7 @@
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "broodd/api/json.h"
+#include "broodd/api/responsetimes.h"
 
 struct gauge_value {
 	worker_id worker;
@@ -36,6 +37,7 @@ struct app_metrics {
 	size_t ended_len;
 	struct series *series; /* by name, then labels */
 	size_t series_len, series_cap;
+	struct response_times *times; /* NULL until a worker reports some */
 };
 
 struct metrics {
@@ -57,6 +59,7 @@ app_metrics_free(struct app_metrics *a)
 	}
 	mem_free(a->series);
 	mem_free(a->ended);
+	mem_free(a->times);
 	mem_free(a);
 }
 
@@ -292,6 +295,24 @@ metrics_get_sums(const struct metrics *m, const char *app, int slot)
 	size_t i = (size_t)(slot - METRICS_APP);
 
 	return a != NULL && i < a->ended_len ? a->ended[i] : (struct worker_sums){0};
+}
+
+const struct response_times *
+metrics_get_times(const struct metrics *m, const char *app)
+{
+	const struct app_metrics *a = m != NULL ? find_app(m, app) : NULL;
+
+	return a != NULL ? a->times : NULL;
+}
+
+struct response_times *
+metrics_open_times(struct metrics *m, const char *app)
+{
+	struct app_metrics *a = app_metrics_for(m, app);
+
+	if (a != NULL && a->times == NULL)
+		a->times = mem_calloc(1, sizeof(*a->times));
+	return a != NULL ? a->times : NULL;
 }
 
 void

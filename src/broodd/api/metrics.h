@@ -16,6 +16,7 @@
 #define METRICS_SERIES_MAX 256
 
 struct metrics;
+struct response_times;
 
 struct metrics *metrics_new(void);
 void metrics_free(struct metrics *m);
@@ -37,6 +38,10 @@ struct worker_sums {
 void metrics_add_sums(struct metrics *m, const char *app, int slot, const struct worker_sums *sums);
 /* Returns what has been added for that slot, or for the app. */
 struct worker_sums metrics_get_sums(const struct metrics *m, const char *app, int slot);
+/* Returns the app's response times, or NULL if it has never reported any. m may be NULL. */
+const struct response_times *metrics_get_times(const struct metrics *m, const char *app);
+/* The same, but creates them if memory allows. */
+struct response_times *metrics_open_times(struct metrics *m, const char *app);
 void metrics_forget_app(struct metrics *m, const char *app);
 /* [{"name":..,"type":..,"labels":..,"value":..}] sorted by name and labels. */
 json_t *metrics_to_json(const struct metrics *m, const char *app);

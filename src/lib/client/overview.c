@@ -3,50 +3,13 @@
  */
 #include "lib/client/overview.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/proto/states.h"
 #include "lib/util/str.h"
-#include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/term.h"
-
-/* Adds what only the answer to `describe` has. An app that the master does not know any more was
- * removed since it answered `status`. */
-static int
-add_reports(struct client *client, json_t *app, uint64_t deadline_us, struct failure *f)
-{
-	static const char *const members[] = {"metrics", "last_deaths", "last_runs"};
-	json_t *about = client_call(client, "describe",
-	    json_pack("{s:O}", "app", json_object_get(app, "name")), deadline_us, f);
-
-	if (!about && f->rpc_code == 0)
-		return -1;
-	if (!about)
-		failure_done(f);
-	for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)
-		(void)json_object_set(app, members[i], json_object_get(about, members[i]));
-	json_decref(about);
-	return 0;
-}
-
-int
-overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struct failure *f)
-{
-	json_t *app;
-	size_t i;
-
-	json_decref(in->status);
-	in->status = NULL;
-	if (instance_get_status(in, deadline_us, f) < 0)
-		return -1;
-	json_array_foreach(json_object_get(in->status, "apps"), i, app)
-	{
-		if (with_reports && add_reports(in->client, app, deadline_us, f) < 0)
-			return -1;
-	}
-	return 0;
-}
 
 bool
 overview_app_is_step(const json_t *app)
@@ -147,4 +110,36 @@ overview_add_address(struct str *out, const json_t *listener)
 		str_addf(out, "%.*s%lld", (int)len - 1, address, (long long)port);
 	else
 		str_add(out, address);
+}
+
+/* The first bucket ends at 0.1 ms, so a smaller figure would be a guess. */
+const char *
+overview_time_text(const json_t *ms, char buf[32])
+{
+	double value = json_number_value(ms);
+
+	if (!json_is_number(ms))
+		*buf = '\0';
+	else if (value < 0.1)
+		(void)snprintf(buf, 32, "<0.1ms");
+	else if (value < 1000)
+		(void)snprintf(buf, 32, "%gms", value);
+	else
+		(void)snprintf(buf, 32, "%gs", value / 1000);
+	return buf;
+}
+
+bool
+overview_add_response_times(struct str *out, const json_t *app)
+{
+	const json_t *times = json_object_get(app, "response_ms");
+	char p50[32], p95[32], p99[32];
+
+	if (!times)
+		return false;
+	str_addf(out, "p50 %s, p95 %s, p99 %s",
+	    overview_time_text(json_object_get(times, "p50"), p50),
+	    overview_time_text(json_object_get(times, "p95"), p95),
+	    overview_time_text(json_object_get(times, "p99"), p99));
+	return true;
 }

@@ -39,5 +39,10 @@ bool overview_app_holds_off(const json_t *app);
 /* Appends the address of one of an app's listeners. If that asks for port 0, the text has the port that the kernel
  * chose. */
 void overview_add_address(struct str *out, const json_t *listener);
+/* Formats a response time that is in milliseconds: "<0.1ms", "0.32ms", "42ms" or "1.3s". Returns buf, which
+ * is "" if ms is not a number. */
+const char *overview_time_text(const json_t *ms, char buf[32]);
+/* Appends "p50 3.1ms, p95 42ms, p99 1.3s" and returns true, if the app has reported recent response times. */
+bool overview_add_response_times(struct str *out, const json_t *app);
 
 #endif

@@ -8,6 +8,9 @@
 #include <string.h>
 
 #include "lib/proto/states.h"
+#include "lib/format/releasename.h"
+#include "lib/proto/histogramjson.h"
+#include "lib/util/histogram.h"
 #include "lib/util/str.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -358,6 +361,79 @@ add_successes(struct str *out, const json_t *apps)
 	}
 }
 
+static void
+add_releases(struct str *out, const json_t *apps)
+{
+	const json_t *app;
+	size_t i;
+
+	add_head(out, PREFIX "app_release_info", "gauge", "The app's release and its commit.");
+	json_array_foreach(apps, i, app)
+	{
+		if (!*text_of(app, "release"))
+			continue;
+		str_add(out, PREFIX "app_release_info{app=\"");
+		add_quoted(out, text_of(app, "name"));
+		str_add(out, "\",release=\"");
+		add_quoted(out, release_name(text_of(app, "release")));
+		str_add(out, "\",commit=\"");
+		add_quoted(out, text_of(app, "commit"));
+		str_add(out, "\"} 1\n");
+	}
+}
+
+static void
+add_deploys(struct str *out, const json_t *status)
+{
+	static const char *const results[] = {"ok", "failed"};
+	const json_t *counts = json_object_get(status, "deploys");
+
+	add_head(out, PREFIX "deploys_total", "counter",
+	    "Number of deploys, reloads and rollbacks, by result.");
+	for (size_t i = 0; counts && i < sizeof(results) / sizeof(results[0]); i++)
+		str_addf(out, PREFIX "deploys_total{result=\"%s\"} %lld\n", results[i],
+		    (long long)number_of(counts, results[i]));
+}
+
+/* Each decade has six bounds, of which 1, 2.5 and 5 are exported: a series costs Prometheus memory. */
+static void
+add_buckets(struct str *out, const json_t *app, const struct histogram *h)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+		count += h->counts[i];
+		if (i % 2 != 0)
+			continue;
+		str_add(out, PREFIX "app_response_seconds_bucket{app=\"");
+		add_quoted(out, text_of(app, "name"));
+		if (i < HISTOGRAM_BOUNDS)
+			str_addf(out, "\",le=\"%g", histogram_bounds_us[i] / 1e6);
+		else
+			str_add(out, "\",le=\"+Inf");
+		str_addf(out, "\"} %.15g\n", (double)count);
+	}
+}
+
+static void
+add_response_times(struct str *out, const json_t *apps)
+{
+	const json_t *app;
+	struct histogram h;
+	size_t i;
+
+	add_head(out, PREFIX "app_response_seconds", "histogram",
+	    "Time from a request's headers to the last byte of its response.");
+	json_array_foreach(apps, i, app)
+	{
+		if (!histogram_from_json(json_object_get(app, "response_histogram"), &h))
+			continue;
+		add_buckets(out, app, &h);
+		add_sample(out, "app_response_seconds_sum", app, -1, (double)h.sum_us / 1e6);
+		add_sample(out, "app_response_seconds_count", app, -1, (double)histogram_count(&h));
+	}
+}
+
 /* What the workers themselves report. A counter's name ends in _total. */
 static void
 metric_name(struct str *out, const json_t *metric)
@@ -466,9 +542,12 @@ promtext_add(struct str *out, const json_t *status, uint64_t now_ms)
 	add_workers(out, apps);
 	add_times(out, apps, now_ms);
 	add_successes(out, apps);
+	add_releases(out, apps);
+	add_deploys(out, status);
 	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
 		add_family(out, &families[i], apps);
 	for (size_t i = 0; i < sizeof(sums) / sizeof(sums[0]); i++)
 		add_sum(out, &sums[i], apps);
+	add_response_times(out, apps);
 	add_all_reported(out, apps);
 }

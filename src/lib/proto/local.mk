@@ -10,6 +10,8 @@ src_lib_proto_libproto_la_SOURCES = \
 	src/lib/proto/foreign.h \
 	src/lib/proto/frame.c \
 	src/lib/proto/frame.h \
+	src/lib/proto/histogramjson.c \
+	src/lib/proto/histogramjson.h \
 	src/lib/proto/historytext.c \
 	src/lib/proto/historytext.h \
 	src/lib/proto/jsonparse.c \

@@ -24,6 +24,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/hash.h \
 	src/lib/util/heap.c \
 	src/lib/util/heap.h \
+	src/lib/util/histogram.c \
+	src/lib/util/histogram.h \
 	src/lib/util/jsonwrite.c \
 	src/lib/util/jsonwrite.h \
 	src/lib/util/latin.c \

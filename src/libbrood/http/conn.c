@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "http/httprequest.h"
 #include "http/out.h"
@@ -510,8 +511,12 @@ end_request(struct conn *c)
 	struct brood_http *http = c->http;
 	struct brood_request *r = c->request;
 	bool is_open = c->state != CONN_CLOSING;
-	bool is_counted = (is_open || c->has_moved) && !is_health_check(c);
+	bool is_traffic = !is_health_check(c);
+	bool is_counted = (is_open || c->has_moved) && is_traffic;
 
+	/* A request whose client has given up is timed too, since those are the slowest. */
+	if (is_traffic && !r->is_untimed)
+		histogram_record(&http->loop->response_times, clock_now_us() - r->began_us);
 	http->loop->n_errors += is_counted && r->is_error;
 	waiter_end(&r->room);
 	waiter_end(&r->body);
@@ -617,6 +622,7 @@ conn_take_fd(struct conn *c)
 		return -EPIPE;
 	}
 	c->fd = -1;
+	c->request->is_untimed = true;
 	request_leave_task(c->request);
 	if (http->options.on_served != NULL)
 		http->options.on_served(1, http->options.data);
@@ -766,6 +772,8 @@ take_bytes(struct conn *c, const char **data, size_t *len)
 		return;
 	}
 	event = feed(c, data, len);
+	if (c->request->began_us == 0 && (event == PARSE_COMPLETE || c->request->parse.line == LINE_BODY))
+		c->request->began_us = clock_now_us();
 	if (event == PARSE_HEAD)
 		event = begin_body(c, data, len);
 	c->has_more = *len > 0;

@@ -35,6 +35,8 @@ struct brood_request {
 	size_t body_noted; /* bytes of it that were there when its time last began */
 	int body_error; /* why no more of the body will come; 0: it may */
 	struct handler *handler; /* NULL: not in a task, or the task has ended */
+	uint64_t began_us; /* when its headers were complete; 0: they are not */
+	bool is_untimed; /* an event stream or an upgrade, which lasts as long as its client stays */
 	bool is_handed; /* to the handler */
 	bool is_canceled; /* the client has left; on a scheduler the task may not have started yet */
 	bool has_yielded; /* its writer has used up a time slice */

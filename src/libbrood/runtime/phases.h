@@ -27,6 +27,7 @@
 #include <uv.h>
 
 #include "brood.h"
+#include "lib/util/histogram.h"
 #include "runtime/ids.h"
 #include "runtime/immediates.h"
 #include "runtime/jobs.h"
@@ -92,6 +93,7 @@ struct brood_loop {
 	bool counts_errors; /* it serves HTTP */
 	bool (*is_idle_handle)(const uv_handle_t *h); /* HTTP's, which cannot wake a task; may be NULL */
 	uint64_t n_errors; /* 5xx responses */
+	struct histogram response_times; /* since the last beat */
 	uv_timer_t deadlock_timer;
 	int deadlock_delay_ms;
 	struct offloads *offloads; /* these are NULL until there is one */

@@ -15,7 +15,9 @@
 #include "lib/util/str.h"
 #include "runtime/phases.h"
 #include "worker/self.h"
+#include "lib/proto/histogramjson.h"
 #include "lib/proto/jsonparse.h"
+#include "lib/proto/msg.h"
 
 #define BEAT_MS        1000
 #define EARLY_BEAT_MS  100
@@ -62,29 +64,48 @@ note_loop(struct brood_worker *w)
 	*told = now;
 }
 
+/* Appends the response times since the last beat as a member, if there are any. */
+static void
+take_times(struct brood_loop *worker_loop, struct str *line)
+{
+	struct brood_loop *loop =
+	    worker_loop->handlers != NULL ? brood_sched_loop(worker_loop->handlers) : worker_loop;
+	IN_LOOP(loop);
+	json_t *times = histogram_to_json(&loop->response_times);
+
+	if (times == NULL)
+		return;
+	loop->response_times = (struct histogram){0};
+	str_add(line, ",\"times\":");
+	rpc_add_value(line, times);
+	json_decref(times);
+}
+
 /* Returns the lag that it has reported. */
 static uint64_t
 say_beat(struct brood_worker *w)
 {
-	char line[256], errors[40] = "";
+	struct str line = {0};
 	uint64_t lag_us;
 	unsigned permille;
 	double busy;
-	int n;
 
 	note_loop(w);
 	loop_take_load(w->loop, &lag_us, &busy);
 	permille = busy >= 1 ? 1000 : (unsigned)(busy * 1000);
-	if (w->loop->counts_errors)
-		(void)snprintf(
-		    errors, sizeof errors, ",\"errors\":%llu", (unsigned long long)w->loop->n_errors);
-	n = snprintf(line, sizeof line,
+	str_addf(&line,
 	    "{\"brood\":\"beat\",\"lag_us\":%llu,\"busy\":%u.%03u,\"conns\":%llu,"
-	    "\"requests\":%llu,\"stolen\":%llu%s}\n",
+	    "\"requests\":%llu,\"stolen\":%llu",
 	    (unsigned long long)lag_us, permille / 1000, permille % 1000,
 	    (unsigned long long)w->conns, (unsigned long long)w->requests,
-	    (unsigned long long)w->stolen, errors);
-	(void)channel_say(&w->channel, line, (size_t)n, false);
+	    (unsigned long long)w->stolen);
+	if (w->loop->counts_errors)
+		str_addf(&line, ",\"errors\":%llu", (unsigned long long)w->loop->n_errors);
+	take_times(w->loop, &line);
+	str_add(&line, "}\n");
+	if (!str_failed(&line))
+		(void)channel_say(&w->channel, line.data, line.len, false);
+	str_free(&line);
 	return lag_us;
 }
 
