@@ -544,8 +544,8 @@ START_TEST(the_sample_loads_also_with_every_key_turned_on)
 		    strncmp(line, "#dotenv", 7) != 0)
 			str_addf(&on, "%s\n", line + off);
 	}
-	/* Two keys, listen and min_uptime, are on; [env:], its variable, [hook:] and [http] are no keys. */
-	ck_assert_uint_eq(keys, schema_len - 2 + 4);
+	/* Two keys, listen and min_uptime, are on; [env:], its variable and three other sections are no keys. */
+	ck_assert_uint_eq(keys, schema_len - 2 + 5);
 	conf_unref(must_load(on.data));
 	str_free(&sample);
 	str_free(&on);
@@ -561,6 +561,7 @@ START_TEST(every_default_is_written_as_it_prints)
 		const void *base = key->section == SECTION_APP    ? (void *)c->apps[0]
 		                   : key->section == SECTION_HOOK ? (void *)c->hooks[0]
 		                   : key->section == SECTION_HTTP ? (void *)&c->http
+		                   : key->section == SECTION_RELEASES ? (void *)&c->releases
 		                                                  : (void *)&c->master;
 		struct str out = {0};
 

@@ -56,6 +56,7 @@ conf_free(struct conf *c)
 	mem_free(c->warnings);
 	schema_free(SECTION_MASTER, &c->master);
 	schema_free(SECTION_HTTP, &c->http);
+	schema_free(SECTION_RELEASES, &c->releases);
 	mem_free(c);
 }
 

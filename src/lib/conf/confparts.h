@@ -52,6 +52,7 @@ enum section_kind {
 	SECTION_ENV,
 	SECTION_HOOK,
 	SECTION_HTTP,
+	SECTION_RELEASES,
 	SECTION_BAD,
 	SECTION_KIND_MAX
 };
@@ -106,7 +107,7 @@ struct value {
 	const struct key *key;
 	const struct raw_entry *entry; /* NULL: it is the key's default */
 	const char *text; /* expanded and trimmed; as written for keys that are `raw` */
-	void *base; /* struct conf_app, conf_master, conf_hook or conf_http */
+	void *base; /* struct conf_app, conf_master, conf_hook, conf_http or conf_releases */
 };
 
 struct key_type {
@@ -157,6 +158,8 @@ extern const struct key_type type_argv, type_workers, type_listen, type_offer, t
     type_include, type_probe,
     type_patterns, type_times, type_names;
 extern const struct key_type type_tristate, type_sandbox, type_paths, type_ports, type_percent;
+/* releasekeys.c */
+extern const struct key_type type_script, type_shared, type_scratch;
 /* "FILE:LINE:COL: key = value: text". Always returns -EINVAL. */
 int value_error(const struct value *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* For a field that points to one allocation. Sets it to NULL. */

@@ -33,6 +33,7 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/print.c \
 	src/lib/conf/reader.c \
 	src/lib/conf/readynames.c \
+	src/lib/conf/releasekeys.c \
 	src/lib/conf/schema.c \
 	src/lib/conf/sectiondiff.c \
 	src/lib/conf/sectiondiff.h \

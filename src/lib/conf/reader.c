@@ -98,6 +98,8 @@ classify(const char *name)
 		return SECTION_MASTER;
 	if (strcmp(name, "http") == 0)
 		return SECTION_HTTP;
+	if (strcmp(name, "releases") == 0)
+		return SECTION_RELEASES;
 	if (strncmp(name, "app:", 4) == 0 && name_is_valid(name + 4))
 		return SECTION_APP;
 	if (strncmp(name, "env:", 4) == 0 && name_is_valid(name + 4))
@@ -110,7 +112,7 @@ classify(const char *name)
 static void
 complain_of_name(struct load *l, const struct place *at, const char *name, size_t len)
 {
-	static const char *const known[] = {"master", "http", "app", "env", "hook"};
+	static const char *const known[] = {"master", "http", "releases", "app", "env", "hook"};
 	const char *colon = memchr(name, ':', len), *near;
 	char word[SECTION_LEN_MAX + 1];
 
@@ -144,7 +146,7 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 		return;
 	}
 	near = str_nearest(word, known, sizeof(known) / sizeof(known[0]));
-	if (near && (strcmp(near, "master") == 0 || strcmp(near, "http") == 0))
+	if (near && classify(near) != SECTION_BAD)
 		load_error(
 		    l, at, "unknown section [%.*s]; did you mean [%s]?", (int)len, name, near);
 	else if (near)

@@ -47,11 +47,30 @@ project_find_current(const char *path)
 	return link.data;
 }
 
+bool
+project_is_built(const char *directory)
+{
+	struct project_path p = project_split(directory, PROJECT_AS_NAMED);
+	struct str link = {0};
+	struct stat st;
+	bool is_built;
+
+	if (p.release_len == 0 || *p.remainder)
+		return false;
+	str_addf(&link, "%.*s/" PROJECT_CLONE_LINK, (int)p.project_len, directory);
+	is_built = word_ends(str_text(&link), PROJECT_STORE_SUFFIX "/" PROJECT_CLONE_LINK) &&
+	           lstat(link.data, &st) == 0 && S_ISLNK(st.st_mode);
+	str_free(&link);
+	return is_built;
+}
+
 static size_t
 measure_root(const char *directory)
 {
 	struct project_path p = project_split(directory, PROJECT_AS_NAMED);
 
+	if (project_is_built(directory))
+		return p.project_len - strlen(PROJECT_STORE_SUFFIX);
 	return *p.remainder ? strlen(directory) : p.project_len;
 }
 
