@@ -634,7 +634,6 @@ cmd_enable(const struct cli *cli, struct target *t)
 	int code;
 
 	session_resolve_path();
-	savedverb_keep_all(cli);
 	if (name && !t->instance_name && strcmp(name, "systemd") == 0 &&
 	    target_kind_of(cli, name) == RESOLVED_NOTHING)
 		name = NULL;

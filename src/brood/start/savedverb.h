@@ -24,12 +24,6 @@ int savedverb_start_command(
     const struct cli *cli, struct start *start, const char *name, const struct str *text);
 int savedverb_start_file(const struct cli *cli, const struct target *t, struct start *start);
 
-/* Saves an instance that an earlier version started and did not save, and whose master was killed. Call this before
- * RUN_DIR/NAME.conf is replaced or removed. Does nothing for other instances. */
-void savedverb_keep_killed(const struct cli *cli, const char *name);
-/* The same for all such instances. */
-void savedverb_keep_all(const struct cli *cli);
-
 /* Takes on the variables of a saved instance, and the directory where its file's relative paths begin. Returns the
  * exit code. */
 int savedverb_enter(const struct cli *cli, const struct saved *s);

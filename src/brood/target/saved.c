@@ -104,7 +104,7 @@ look_into_file(struct saved *s)
 
 	for (size_t i = 0; conf && i < conf->apps_len; i++)
 		words_add(&s->apps, conf->apps[i]->name);
-	/* Masters of earlier versions did not record it. */
+	/* The oldest saved instances lack it. */
 	if (conf && conf->master.run_dir && !s->file_run_dir)
 		s->file_run_dir = mem_strdup(conf->master.run_dir);
 	conf_unref(conf);
@@ -318,7 +318,6 @@ saved_get_boot(const char *run_dir, const char *name)
 struct choice {
 	bool any_run_dir;
 	const char *run_dir; /* that the user named; NULL: none. Only without any_run_dir */
-	const struct rundir_places *places; /* to look for unsaved instances in; NULL: none */
 	saved_known_fn is_known; /* leaves out those for which it returns true; NULL: none */
 	const void *arg;
 };
@@ -337,27 +336,6 @@ is_chosen(const struct choice *c, const char *file, const char *name)
 		str_free(&wanted);
 	}
 	return chosen && !(c->is_known && c->is_known(c->arg, name));
-}
-
-static bool
-has_name(const struct saved_list *l, const char *name)
-{
-	for (size_t i = 0; i < l->len; i++)
-		if (strcmp(l->items[i].name, name) == 0)
-			return true;
-	return false;
-}
-
-bool
-saved_is_text_of_killed(const char *run_dir, const char *file, char name[64])
-{
-	size_t len = strlen(file);
-
-	if (!word_ends(file, CONF) || len - strlen(CONF) >= 64)
-		return false;
-	(void)snprintf(name, 64, "%.*s", (int)(len - strlen(CONF)), file);
-	return name_is_valid(name) && rundir_has_socket(run_dir, name) &&
-	       !rundir_is_served(run_dir, name);
 }
 
 /* "web.conf" and "web@0123456789abcdef.conf" are of the instance web. Other files are skipped. 0 or
@@ -383,34 +361,6 @@ add_entry(struct saved_list *l, const struct choice *c, const char *dir, const c
 		return -ENOMEM;
 	l->len++;
 	return 0;
-}
-
-/* Adds the instances in a run directory whose masters were killed, and whose text is only there: the first released
- * version saved nothing. 0 or -ENOMEM. */
-static int
-add_unsaved(struct saved_list *l, const struct choice *c, const char *run_dir)
-{
-	DIR *dir = rundir_is_foreign(run_dir) ? NULL : opendir(run_dir);
-	const struct dirent *entry;
-	char name[64];
-	int r = 0;
-
-	while (r == 0 && dir && (entry = readdir(dir))) {
-		struct str path = {0};
-
-		if (!saved_is_text_of_killed(run_dir, entry->d_name, name) ||
-		    (c->is_known && c->is_known(c->arg, name)) || has_name(l, name))
-			continue;
-		r = ARRAY_RESIZE(l->items, l->len + 1);
-		if (r < 0)
-			break;
-		str_addf(&path, "%s/%s", run_dir, entry->d_name);
-		r = load(&path, name, &l->items[l->len]);
-		l->len += r == 0;
-	}
-	if (dir)
-		(void)closedir(dir);
-	return r;
 }
 
 static int
@@ -442,8 +392,6 @@ read_chosen(const struct choice *c, struct saved_list *ret, struct failure *f)
 		    f, CLI_PERMISSION, "%s: belongs to uid %u", path.data, (unsigned)st.st_uid);
 	while (r == 0 && dir && (entry = readdir(dir)))
 		r = add_entry(ret, c, path.data, entry->d_name);
-	for (size_t i = 0; r == 0 && c->places && i < c->places->own; i++)
-		r = add_unsaved(ret, c, c->places->at[i]);
 	if (r == -ENOMEM)
 		r = out_of_memory(f);
 	if (dir)
@@ -478,11 +426,9 @@ int
 saved_list_scan_others(const struct cli *cli, saved_known_fn is_known, const void *arg,
     struct saved_list *ret, struct failure *f)
 {
-	const struct choice c = {.run_dir = saved_run_dir(cli),
-	    .places = &cli->places,
-	    .is_known = is_known,
-	    .arg = arg};
+	const struct choice c = {.run_dir = saved_run_dir(cli), .is_known = is_known, .arg = arg};
 
+	saved_migrate_killed(cli);
 	return read_chosen(&c, ret, f);
 }
 
@@ -617,4 +563,53 @@ saved_forget(const struct saved *s, struct failure *f)
 	/* A master ignores a history that has outlived its saved instance. */
 	(void)remove_beside(s, SAVEDFILE_HISTORY, NULL);
 	return pass_on(f, r < 0 ? r : savedfile_remove(s->path, &e), &e);
+}
+
+/* ---- the format of 0.1.0 */
+
+void
+saved_migrate(const struct cli *cli, const char *run_dir, const char *name)
+{
+	struct str path = {0}, text = {0};
+	struct failure f = {0};
+
+	if (has_file(saved_run_dir(cli), name, CONF))
+		return;
+	str_addf(&path, "%s/%s" CONF, run_dir, name);
+	if (savedfile_read(str_text(&path), &text, NULL) == 0 &&
+	    saved_put(saved_run_dir(cli), name, str_text(&text), &f) < 0)
+		cli_hint(cli, "warning: %s could not be saved: %s", name, str_text(&f.text));
+	failure_done(&f);
+	str_free(&text);
+	str_free(&path);
+}
+
+static void
+migrate_killed_in(const struct cli *cli, const char *run_dir)
+{
+	DIR *dir = rundir_is_foreign(run_dir) ? NULL : opendir(run_dir);
+	const struct dirent *entry;
+	char name[NAME_MAX + 1];
+
+	if (!dir)
+		return;
+	while ((entry = readdir(dir))) {
+		if (!word_ends(entry->d_name, CONF))
+			continue;
+		(void)snprintf(name, sizeof(name), "%.*s",
+		    (int)(strlen(entry->d_name) - strlen(CONF)), entry->d_name);
+		/* Nearly every instance is saved, and its master need not be woken. */
+		if (!name_is_valid(name) || has_file(saved_run_dir(cli), name, CONF))
+			continue;
+		if (rundir_has_socket(run_dir, name) && !rundir_is_served(run_dir, name))
+			saved_migrate(cli, run_dir, name);
+	}
+	(void)closedir(dir);
+}
+
+void
+saved_migrate_killed(const struct cli *cli)
+{
+	for (size_t i = 0; i < cli->places.own; i++)
+		migrate_killed_in(cli, cli->places.at[i]);
 }

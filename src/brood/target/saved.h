@@ -47,8 +47,8 @@ struct saved_list {
 
 /* Reads the saved instances whose masters this command line would find: those of the run directory
  * that the user named, or those that were started without one. Asks no master, so the list also has
- * the instances that run. It also has those that the first released version started and whose masters were
- * killed; their path is in the run directory. Returns 0, or -1 with f; no state directory is an empty list. */
+ * the instances that run. It calls saved_migrate_killed() first. Returns 0, or -1 with f; no state
+ * directory is an empty list. */
 int saved_list_scan(const struct cli *cli, struct saved_list *ret, struct failure *f);
 /* The same without the instances for which is_known(arg, name) returns true. Their files are not read, so
  * that a list of many that run costs little. */
@@ -98,9 +98,6 @@ const char *saved_get_variable(const struct saved *s, const char *name);
 /* Gives this process the time zone, PATH and so on that the instance's master had. */
 void saved_set_variables(const struct saved *s);
 
-/* Returns true if file, a name in run_dir, is the text of an instance whose master was killed, and fills name. */
-bool saved_is_text_of_killed(const char *run_dir, const char *file, char name[64]);
-
 /* Appends the text of NAME.conf. Returns 0, or -1 with f: the file is
  * gone, or somebody else may have written it. */
 int saved_get(const struct saved *s, struct str *ret, struct failure *f);
@@ -108,5 +105,12 @@ int saved_get(const struct saved *s, struct str *ret, struct failure *f);
 int saved_enable(struct saved *s, bool on, struct failure *f);
 /* Removes the files of the instance. Returns 0, or -1 with f. */
 int saved_forget(const struct saved *s, struct failure *f);
+
+/* The first 0.1.0 kept an instance only as RUN_DIR/NAME.conf. This copies that file to the state
+ * directory, unless the instance is saved. A first start that is still running has such a file too, so the
+ * caller must rule that out. A failure only prints a warning. */
+void saved_migrate(const struct cli *cli, const char *run_dir, const char *name);
+/* Migrates each instance whose master was killed. Call this before replacing or removing such a file. */
+void saved_migrate_killed(const struct cli *cli);
 
 #endif

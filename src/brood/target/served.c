@@ -19,9 +19,7 @@
 #include "lib/proto/fields.h"
 #include "lib/proto/foreign.h"
 #include "lib/proto/msg.h"
-#include "lib/rundir/savedfile.h"
 #include "lib/util/clock.h"
-#include "lib/util/err.h"
 
 #define QUERY_MS 10000
 
@@ -99,43 +97,18 @@ served_get_text(const struct instance *in, struct str *out)
 
 /* ---- saving */
 
-/* Returns 0, or a negative errno with e. */
-static int
-read_run_file(const struct instance *in, struct str *ret, struct err *e)
-{
-	struct str path = {0};
-	int r;
-
-	str_addf(&path, "%s/%s.conf", in->run_dir, in->name);
-	r = savedfile_read(str_text(&path), ret, e);
-	str_free(&path);
-	return r;
-}
-
 static bool
-has_run_file(const struct instance *in)
+is_background(const json_t *source)
 {
-	struct str text = {0};
-	bool has_file = is_adhoc(in) && read_run_file(in, &text, NULL) == 0;
-
-	str_free(&text);
-	return has_file;
+	return json_is_true(json_object_get(source, "background"));
 }
 
-static bool
-is_background(const struct instance *in, const json_t *source)
-{
-	return source ? json_is_true(json_object_get(source, "background")) : has_run_file(in);
-}
-
-/* source: NULL for a master that is too old to tell. */
 static int
 save_instance(const struct cli *cli, struct instance *in, const json_t *source, struct failure *f)
 {
 	struct instance_origin o = {.text = json_string_value(json_object_get(source, "text")),
-	    .inherits_env = !is_background(in, source)};
+	    .inherits_env = !is_background(source)};
 	struct words all = {0}, env = {0};
-	struct str text = {0};
 	int r = 0;
 
 	add_environment(&all, source);
@@ -145,38 +118,36 @@ save_instance(const struct cli *cli, struct instance *in, const json_t *source, 
 	if (!is_adhoc(in) && (r = instance_get_status(in, 0, f)) == 0) {
 		o.file = text_of(in->status, "config");
 		o.directory = text_of(in->status, "directory");
-	} else if (r == 0 && !o.text) {
-		if (read_run_file(in, &text, NULL) < 0)
-			r = failure_set(f, CLI_FAILED,
-			    "%s was started by an older `brood run`; use `brood start`", in->name);
-		o.text = str_text(&text);
 	}
 	if (r == 0)
 		r = all.failed || env.failed ? failure_set(f, CLI_SYSTEM, "out of memory")
 		                             : savedverb_keep(cli, in->name, &o, f);
-	str_free(&text);
 	words_free(&all);
 	words_free(&env);
 	return r;
 }
 
-enum when_to_save { SAVE_ALWAYS, SAVE_BACKGROUND, SAVE_SETTLED };
+enum when_to_save { SAVE_ALWAYS, SAVE_BACKGROUND };
 
 /* The master may save a newer text meanwhile, so this repeats until its answer stays the same. */
 static int
 ask_and_save(const struct cli *cli, struct instance *in, enum when_to_save when, struct failure *f)
 {
 	json_t *source = ask_source(in, f), *saved = NULL;
-	int r = source || f->rpc_code == RPC_METHOD_NOT_FOUND ? 0 : -1;
-	bool is_due = when == SAVE_ALWAYS || is_background(in, source);
+	bool is_due = when == SAVE_ALWAYS || is_background(source);
+	int r = 0;
 
-	if (when == SAVE_SETTLED && source && strcmp(text_of(source, "state"), "settled") != 0)
-		is_due = false;
+	if (!source && f->rpc_code != RPC_METHOD_NOT_FOUND)
+		return -1;
+	if (!source) {
+		saved_migrate(cli, in->run_dir, in->name);
+		return 0;
+	}
 	while (r == 0 && is_due) {
 		r = save_instance(cli, in, source, f);
 		json_decref(saved);
 		saved = source;
-		source = saved && r == 0 ? ask_source(in, f) : NULL;
+		source = r == 0 ? ask_source(in, f) : NULL;
 		is_due = source && strcmp(text_of(source, "text"), text_of(saved, "text")) != 0;
 	}
 	json_decref(saved);
@@ -224,10 +195,16 @@ void
 served_save_last(const struct cli *cli, struct instance *in)
 {
 	struct failure f = {0};
+	json_t *source;
 
-	if (is_own(in) && has_run_file(in) &&
-	    saved_get_boot(saved_run_dir(cli), in->name) == SAVED_NOT &&
-	    ask_and_save(cli, in, SAVE_SETTLED, &f) < 0)
-		cli_hint(cli, "warning: %s", str_text(&f.text));
+	if (!is_own(in) || !is_adhoc(in) ||
+	    saved_get_boot(saved_run_dir(cli), in->name) != SAVED_NOT)
+		return;
+	source = ask_source(in, &f);
+	/* A first start that is still running has shown nothing worth saving. */
+	if (f.rpc_code == RPC_METHOD_NOT_FOUND ||
+	    (is_background(source) && strcmp(text_of(source, "state"), "settled") == 0))
+		saved_migrate(cli, in->run_dir, in->name);
+	json_decref(source);
 	failure_done(&f);
 }

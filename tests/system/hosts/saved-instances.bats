@@ -419,10 +419,10 @@ kill_master() {
 	kill_master shop
 	sed "s|@T@|$T|g; s|@RUN_DIR@|$RUN_DIR|g; s|@PATH@|$PATH|g" "$TESTS_DIR/system/saved/format-1.conf" > "$RUN_DIR/shop.conf"
 	run -0 brood ls
-	[ "$(row shop)" = "shop stopped its master was killed" ]
+	[ "$(row shop)" = "shop stopped no its master was killed" ]
 	run -3 brood status shop
 	[[ $output == *'shop is stopped: `brood start shop` starts it'* ]]
-	[ ! -e "$SAVED" ]
+	cmp "$RUN_DIR/shop.conf" "$SAVED"/shop*.conf
 
 	# Another program of this name that fails to start does not take its place.
 	run -1 brood start -a shop -n 1 -l none --set restart_limit=2/1m -- badworker --exit-before-ready 3
