@@ -91,6 +91,8 @@ json() {
 	run -1 --separate-stderr brood upgrade --all --json
 	[ "$(json '[(i["name"], i["exit"], i["result"]["error"]["exit"]) for i in d["instances"]]' <<< "$output")" = \
 		"[('silent', 69, 69), ('web', 1, 1)]" ]
+	run brood doctor -i web
+	[[ $output == *'run `brood shutdown`'* && $output != *'brood upgrade'* ]]
 	brood shutdown -i web
 
 	fake version=0.10.0 new
