@@ -597,13 +597,14 @@ take_run_dir(struct loop_options *o, const char *name, struct err *fault, struct
 /* Waits for a master of this name that is ending. Returns the descriptor of its record if its keeper hands
  * that over meanwhile, or else a negative errno. */
 static int
-await_last_master(const struct rundir_places *p, const char *name)
+await_last_master(struct loop_options *o, const char *name)
 {
+	const struct rundir_places *p = &o->places;
 	unsigned waited_ms = 0;
 
 	for (size_t i = 0; i < p->own; i++) {
 		while (lastmaster_is_ending(p->at[i], name)) {
-			int record_fd = recovery_fetch_record(p, name);
+			int record_fd = recovery_fetch_record(o, name);
 
 			if (record_fd >= 0 || !lastmaster_pause(&waited_ms))
 				return record_fd;
@@ -731,10 +732,12 @@ run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 		return EXIT_CONFIG;
 	}
 	rundir_find_places(conf->master.run_dir, &o->places);
-	record_fd = a->stops_orphans ? -ENOENT : await_last_master(&o->places, name);
+	record_fd = a->stops_orphans ? -ENOENT : await_last_master(o, name);
 	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN &&
 	    !a->stops_orphans)
-		record_fd = recovery_fetch_record(&o->places, name);
+		record_fd = recovery_fetch_record(o, name);
+	if (r == -EAGAIN && record_fd == -ESTALE)
+		r = take_run_dir(o, name, &fault, &e);
 	if (record_fd >= 0) {
 		rundir_places_done(&o->places);
 		conf_unref(conf);

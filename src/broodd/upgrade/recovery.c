@@ -19,6 +19,7 @@
 
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
+#include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
 #include "lib/util/heap.h"
@@ -26,6 +27,7 @@
 #include "broodd/balance/cutoff.h"
 #include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
+#include "lib/proto/msg.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
 #include "broodd/output/handles.h"
@@ -65,7 +67,7 @@ struct recovery {
 	struct holding *holdings; /* by number */
 	int len;
 	int keeper; /* the one that has all that; 0 = none */
-	bool is_inherited; /* an earlier master may have started it */
+	bool is_inherited; /* a previous master may have started it */
 	bool has_program, has_door;
 	bool has_failed; /* the current renewal lost a message, so its record must not be sent */
 	bool is_touched, is_urgent;
@@ -104,8 +106,42 @@ open_door(const struct loop *l)
 	return fd;
 }
 
+/* The service manager's sockets keep their numbers from one master to the next, and stay open. */
+static void
+close_fetched(void *arg, int fd)
+{
+	struct loop_options *o = arg;
+
+	if (fd == o->ready_fd)
+		o->ready_fd = -1; /* the keeper's descriptor has replaced it */
+	if (fd > STDERR_FILENO + o->inherited_fds)
+		fd_close(&fd);
+}
+
+/* The keeper would offer a record that cannot be taken over to every master that the service manager
+ * starts. Returns true if it has been discarded, with all its descriptors. */
+static bool
+discard_if_too_old(struct loop_options *o, int record_fd, int keeper_fd)
+{
+	json_t *record = NULL;
+	struct err e;
+	bool is_too_old = record_read(record_fd, &record, &e) == 0 && record_is_too_old(record);
+
+	if (is_too_old) {
+		log_warn("orphans_found", NULL,
+		    "the killed master was older than brood %s, so its workers cannot be taken over; "
+		    "starting afresh",
+		    OLDEST_MASTER);
+		keeper_dismiss(keeper_fd);
+		fields_each_fd(record, close_fetched, o);
+		fd_close(&record_fd);
+	}
+	json_decref(record);
+	return is_too_old;
+}
+
 static int
-knock(const char *run_dir, const char *name)
+knock(struct loop_options *o, const char *run_dir, const char *name)
 {
 	char path[PATH_MAX];
 	struct sockaddr_un address;
@@ -121,19 +157,22 @@ knock(const char *run_dir, const char *name)
 	r = connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : 0;
 	if (r == 0)
 		r = keeper_inherit(&fd, false);
+	if (r >= 0 && discard_if_too_old(o, r, fd))
+		r = -ESTALE;
 	if (r < 0)
 		fd_close(&fd);
 	return r;
 }
 
 int
-recovery_fetch_record(const struct rundir_places *places, const char *name)
+recovery_fetch_record(struct loop_options *o, const char *name)
 {
+	const struct rundir_places *places = &o->places;
 	int r = -ENOENT;
 
 	for (size_t i = 0; i < places->own && r < 0 && r != -EBUSY; i++)
 		if (!rundir_is_foreign(places->at[i]))
-			r = knock(places->at[i], name);
+			r = knock(o, places->at[i], name);
 	return r;
 }
 
@@ -303,8 +342,8 @@ send_record(struct recovery *h)
 	}
 	if (!meet_keeper(h))
 		return;
-	/* The keeper of an older release may skip its unread messages when the master dies. It would
-	 * then need the snapshot before the last one. */
+	/* A keeper survives upgrades, and an old one may skip its unread messages when the master dies.
+	 * It would then need the snapshot before the last one. */
 	if (h->is_inherited && unixsock_unread(interception_socket(l)) != 0)
 		pieces_drop_spare(h->pieces);
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)

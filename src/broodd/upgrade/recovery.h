@@ -15,9 +15,9 @@
 #define BROOD_MASTER_RECOVERY_H
 
 #include "broodd/core/action.h"
-#include "lib/rundir/rundir.h"
 
 struct loop;
+struct loop_options;
 
 /* Call this before the first start, or after taking over from another master. Returns 0 or -ENOMEM. */
 int recovery_init(struct loop *l);
@@ -51,7 +51,10 @@ void recovery_done(struct loop *l);
 /* For a starting master whose instance name is in use: fetches the record and the descriptors from
  * that instance's keeper. Each descriptor gets the number that the record gives it, and replaces
  * whatever had that number. Returns the record's descriptor, -EBUSY if a master is still running,
- * or another negative errno if there is no keeper. */
-int recovery_fetch_record(const struct rundir_places *places, const char *name);
+ * or another negative errno if there is no keeper. It looks in o->places.
+ *
+ * A record from before OLDEST_MASTER is discarded, which frees the name. The result is then -ESTALE, and
+ * the caller starts afresh. */
+int recovery_fetch_record(struct loop_options *o, const char *name);
 
 #endif

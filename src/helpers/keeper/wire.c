@@ -8,8 +8,11 @@
 
 #include "helpers/keeper/keeper.h"
 #include "lib/spawn/spawn.h"
+#include "lib/util/fd.h"
 
 #define REGISTER_WAIT_MS 1000
+#define FAREWELL_MS      1000
+#define SEND_TRIES       10 /* of the last message, if the keeper's socket is full */
 
 union control {
 	struct cmsghdr head; /* for its alignment */
@@ -87,4 +90,24 @@ keeper_receive(int socket, struct keeper_word *ret, int *ret_fd)
 		(void)close(*ret_fd);
 	*ret_fd = -1;
 	return -EBADMSG;
+}
+
+void
+keeper_dismiss(int socket)
+{
+	struct keeper_word word = {.kind = KEEPER_END, .number = KEEPER_END_FINAL};
+	struct pollfd p = {.fd = socket, .events = POLLIN};
+	int fd, r = keeper_send(socket, &word, -1);
+
+	/* Without this message, the keeper would take the exit for a crash, and start a new master. */
+	for (int i = 0; i < SEND_TRIES && r == -EAGAIN; i++) {
+		(void)poll(&(struct pollfd){.fd = socket, .events = POLLOUT}, 1, FAREWELL_MS);
+		r = keeper_send(socket, &word, -1);
+	}
+	while (r >= 0 && poll(&p, 1, FAREWELL_MS) > 0) {
+		r = keeper_receive(socket, &word, &fd);
+		fd_close(&fd);
+		if (r == 0 || (r == 1 && word.kind == KEEPER_END))
+			return;
+	}
 }

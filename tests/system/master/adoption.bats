@@ -448,6 +448,50 @@ while True:
 	stop_master
 }
 
+@test "kill -9 of a master from before 0.9.1 under a service manager: the next one starts afresh" {
+	export NOTIFY_SOCKET=$T/manager
+	python3 -c '
+import socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+while s.recv(4096):
+    pass' "$NOTIFY_SOCKET" 3>&- &
+	PIDS+=("$!")
+	retry_until 20 test -S "$NOTIFY_SOCKET"
+	web
+	workers=$(ctl pid web)
+	keeper=$(pgrep -P "$MASTER" -f 'broodd: keeper')
+	ctl upgrade # its answer waits for a record
+	kill -KILL "$MASTER"
+	wait "$MASTER" || true
+	retry_until 20 backdate_records "$keeper"
+	start_master
+	[ "$(ctl pid)" = "$MASTER" ]
+	for worker in $workers; do
+		retry_until 20 ended "$worker"
+	done
+	retry_until 20 ended "$keeper"
+	grep -q 'older than brood 0.9.1.*starting afresh' "$LOG"
+	"$top_builddir/tests/lib/get" "$PORT" /
+	stop_master
+}
+
+# Makes the record that a keeper holds say that 0.9.0 wrote it.
+backdate_records() {
+	python3 - "$1" << 'END'
+import glob, os, re, sys
+found = False
+for path in glob.glob(f"/proc/{sys.argv[1]}/fd/*"):
+    if os.readlink(path).startswith("/memfd:"):
+        with open(path, "r+b") as f:
+            if m := re.search(rb'"brood_record":1,"version":("[^"]*")', f.read()):
+                f.seek(m.start(1))
+                f.write(b'"0.9.0"'.ljust(len(m[1])))
+                found = True
+sys.exit(not found)
+END
+}
+
 count_is() {
 	[ "$(grep -c "$2" "$3")" = "$1" ]
 }
