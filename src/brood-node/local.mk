@@ -5,6 +5,8 @@ brood_node_la_SOURCES = \
 	src/brood-node/acceptorder.c \
 	src/brood-node/acceptorder.h \
 	src/brood-node/addon.c \
+	src/brood-node/recordsocket.c \
+	src/brood-node/recordsocket.h \
 	src/lib/util/loopwatch.c \
 	src/lib/util/procfs.c
 brood_node_la_CFLAGS = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS:-fPIE=) -fvisibility=hidden

@@ -2,6 +2,7 @@
  * agent: asks the loopwatch thread of a Node.js or libbrood worker for its stack (lib/util/loopwatch.h),
  * and turns the addresses of native frames into names.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -20,8 +21,9 @@
 #include "lib/util/procfs.h"
 #include "lib/util/words.h"
 
-#define RETRY_MS 100
-#define TRIES    50
+#define RETRY_MS    100
+#define TRIES       50
+#define SOCKET_WORD "socket "
 
 struct native_frame {
 	char address[20];
@@ -50,9 +52,11 @@ find_watch_thread(pid_t pid)
 }
 
 /* Returns what follows the two pids in the thread's answer, which the master passes on to our standard
- * input, or "". Two pending signals merge into one, so it asks repeatedly. */
+ * input, or "". Two pending signals merge into one, so it asks repeatedly. request is the signal's value,
+ * unless in->since_us is set. */
 static const char *
-ask_thread(const struct inspection *in, pid_t tid, char answer[LOOPWATCH_ANSWER_MAX + 1])
+ask_thread(
+    const struct inspection *in, pid_t tid, int request, char answer[LOOPWATCH_ANSWER_MAX + 1])
 {
 	siginfo_t info = {.si_signo = LOOPWATCH_SIGNAL, .si_code = SI_QUEUE};
 	char head[48];
@@ -64,7 +68,7 @@ ask_thread(const struct inspection *in, pid_t tid, char answer[LOOPWATCH_ANSWER_
 	for (int i = 0; i < TRIES && (now_us = clock_now_us()) < in->deadline_us; i++) {
 		uint64_t ago_ms = (now_us - in->since_us) / 1000 + RETRY_MS;
 
-		info.si_value.sival_int = in->since_us == 0  ? 0
+		info.si_value.sival_int = in->since_us == 0  ? request
 		                          : ago_ms < INT_MAX ? (int)ago_ms
 		                                             : INT_MAX;
 		if (syscall(SYS_rt_tgsigqueueinfo, in->pid, tid, LOOPWATCH_SIGNAL, &info) < 0)
@@ -75,7 +79,9 @@ ask_thread(const struct inspection *in, pid_t tid, char answer[LOOPWATCH_ANSWER_
 		if (n <= 0)
 			break;
 		answer[n] = '\0';
-		if (word_begins(answer, head))
+		/* An earlier request may have got several answers. */
+		if (word_begins(answer, head) &&
+		    word_begins(answer + head_len, SOCKET_WORD) == (request < 0))
 			return answer + head_len;
 	}
 	return "";
@@ -195,6 +201,7 @@ read_answer(struct inspection *in, const char *answer)
 {
 	const char *frames = strchr(answer, '\n');
 	int tid_at = 0;
+	char *rest;
 
 	if (!frames ||
 	    sscanf(answer, "%15[a-z] %15[a-z] %n", in->runtime, in->state, &tid_at) != 2) {
@@ -202,7 +209,8 @@ read_answer(struct inspection *in, const char *answer)
 		return;
 	}
 	threaddump_add_thread(
-	    &in->dump, THREADDUMP_PY_SPY, "event loop", strtol(answer + tid_at, NULL, 10), true);
+	    &in->dump, THREADDUMP_PY_SPY, "event loop", strtol(answer + tid_at, &rest, 10), true);
+	in->serves = word_begins(rest, " serves");
 	if (strcmp(in->runtime, "node") != 0)
 		add_native_frames(in, frames + 1);
 	else if (frames[1] != '\0')
@@ -220,6 +228,22 @@ inspect_with_agent(struct inspection *in)
 
 	if (tid < 0)
 		return false;
-	read_answer(in, ask_thread(in, tid, answer));
+	read_answer(in, ask_thread(in, tid, 0, answer));
 	return true;
+}
+
+bool
+inspect_has_agent(pid_t pid)
+{
+	return find_watch_thread(pid) >= 0;
+}
+
+int
+inspect_ask_for_socket(const struct inspection *in, bool may_snapshot)
+{
+	char buf[LOOPWATCH_ANSWER_MAX + 1];
+	const char *answer = ask_thread(in, find_watch_thread(in->pid),
+	    may_snapshot ? LOOPWATCH_SNAPSHOT : LOOPWATCH_RECORD, buf);
+
+	return *answer ? -(int)strtoul(answer + strlen(SOCKET_WORD), NULL, 10) : -ETIMEDOUT;
 }

@@ -3,6 +3,10 @@
  * the method "stack". The master runs it, since it must not wait for a worker or a tool itself.
  *
  *	brood-stack PID SINCE_US pause|no-pause SYSCALL [PATH]
+ *	brood-stack PID PROCESS record|snapshot SYSCALL [PATH]
+ *
+ * The second form has one process send the master a socket to its recorder, and prints only that process.
+ * With PROCESS 0, it picks the one that runs the app.
  *
  * Standard input has the answers of loopwatch threads, a packet each.
  * SYSCALL is the content of /proc/PID/syscall. Under Yama, only an ancestor such as the master may read it.
@@ -22,6 +26,7 @@
 #include "lib/proto/printable.h"
 #include "lib/util/clock.h"
 #include "lib/util/procfs.h"
+#include "lib/util/words.h"
 
 #define PROCESSES_MAX 32
 #define THREADS_MAX   32
@@ -188,38 +193,54 @@ insert_by_rank(json_t *list, json_t *process)
 	(void)json_array_insert_new(list, at, process);
 }
 
+/* The most suspicious process comes first. */
+static json_t *
+inspect_family(struct inspection in, const pid_t *family, size_t len, const char *known_call)
+{
+	json_t *list = json_array(), *parents = json_array();
+
+	for (size_t i = 0; i < len; i++) {
+		bool has_real_target = false;
+		json_t *process;
+
+		in.pid = family[i];
+		process = inspect_process(in, i == 0 ? known_call : "", &has_real_target);
+		insert_by_rank(
+		    is_idle_parent(process, in.pid, has_real_target) ? parents : list, process);
+	}
+	(void)json_array_extend(list, parents);
+	json_decref(parents);
+	return list;
+}
+
 int
 main(int argc, char **argv)
 {
 	struct inspection in = {.dump = {.keep = THREADS_MAX}};
 	pid_t family[PROCESSES_MAX];
-	json_t *list, *parents;
+	json_t *list;
+	size_t len;
 	int n, r;
 
 	if (argc < 5 || (family[0] = (pid_t)strtol(argv[1], NULL, 10)) <= 0) {
 		(void)fputs("brood-stack: this program is internal; use `brood stack`\n", stderr);
 		return EXIT_USAGE;
 	}
-	in.since_us = strtoull(argv[2], NULL, 10);
 	in.may_pause = strcmp(argv[3], "pause") == 0;
 	in.output_fd = fcntl(OUTPUT_FD, F_SETFD, FD_CLOEXEC) == 0 ? OUTPUT_FD : -1;
 	if (argc > 5 && setenv("PATH", argv[5], 1) < 0)
 		return EXIT_FAILURE;
 	in.deadline_us = clock_now_us() + TOTAL_US;
 	n = proc_descendants(family[0], family + 1, PROCESSES_MAX - 1);
-	list = json_array();
-	parents = json_array();
-	for (int i = 0; i == 0 || i <= n; i++) {
-		bool has_real_target = false;
-		json_t *process;
-
-		in.pid = family[i];
-		process = inspect_process(in, i == 0 ? argv[4] : "", &has_real_target);
-		insert_by_rank(
-		    is_idle_parent(process, in.pid, has_real_target) ? parents : list, process);
+	len = n > 0 ? (size_t)n + 1 : 1;
+	if (word_ends(argv[3], "pause")) {
+		in.since_us = strtoull(argv[2], NULL, 10);
+		list = inspect_family(in, family, len, argv[4]);
+	} else {
+		in.pid = (pid_t)strtol(argv[2], NULL, 10);
+		list = json_pack(
+		    "[o*]", inspect_recorder(in, family, len, strcmp(argv[3], "snapshot") == 0));
 	}
-	(void)json_array_extend(list, parents);
-	json_decref(parents);
 	r = json_dumpf(list, stdout, JSON_COMPACT);
 	json_decref(list);
 	return r == 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -25,12 +25,22 @@ struct inspection {
 	int output_fd; /* of a sandboxed worker: the file to which the master copies its output; or -1 */
 	char runtime[16];
 	char state[16]; /* as loopwatch says; "" for other processes */
+	bool serves; /* likewise */
 	struct threaddump dump;
 	struct str note; /* why there are no frames, and what to do about it */
 };
 
 /* agent.c: asks the loopwatch thread of Node.js or libbrood. Returns false if there is none. */
 bool inspect_with_agent(struct inspection *in);
+/* agent.c: returns true if the process has such a thread. */
+bool inspect_has_agent(pid_t pid);
+/* agent.c: has that thread send the master a socket to its recorder. Returns 0 or a negative errno. */
+int inspect_ask_for_socket(const struct inspection *in, bool may_snapshot);
+/* recorder.c: picks the app's process among family[0..len), unless in.pid names one, and asks it for such a socket.
+ * Returns the member "process" of the method "record", or NULL if there is no such process. */
+json_t *inspect_recorder(struct inspection in, const pid_t *family, size_t len, bool may_snapshot);
+/* tools.c: returns "node", "python", "ruby", "jvm", "go" or "native". */
+const char *inspect_runtime(pid_t pid);
 /* tools.c: finds out the runtime, and uses the mechanism or tool for it. */
 void inspect_with_tools(struct inspection *in);
 /* jvm.c: gets a thread dump from HotSpot. */

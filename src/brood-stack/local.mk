@@ -7,5 +7,6 @@ brood_stack_SOURCES = \
 	src/brood-stack/inspect.h \
 	src/brood-stack/jvm.c \
 	src/brood-stack/kernelwait.c \
+	src/brood-stack/recorder.c \
 	src/brood-stack/tools.c
 brood_stack_LDADD = $(CMDLINE_LIBS) $(CLIENT_LIBS)

@@ -182,8 +182,8 @@ is_go_program(pid_t pid)
 }
 
 /* Servers such as uWSGI embed the interpreter, so the libraries count as well as the program. */
-static const char *
-find_runtime(pid_t pid)
+const char *
+inspect_runtime(pid_t pid)
 {
 	const char *line, *name, *runtime = NULL;
 	struct procfs maps;
@@ -211,7 +211,7 @@ find_runtime(pid_t pid)
 void
 inspect_with_tools(struct inspection *in)
 {
-	const char *runtime = find_runtime(in->pid);
+	const char *runtime = inspect_runtime(in->pid);
 
 	(void)snprintf(in->runtime, sizeof(in->runtime), "%s", runtime);
 	if (strcmp(runtime, "jvm") == 0)

@@ -31,3 +31,15 @@ node-threads.cjs: src/broodd/compat/threads.cjs
 	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/threads.cjs $@
 EXTRA_DIST += src/broodd/compat/threads.cjs
 CLEANFILES += node-threads.cjs
+
+nodist_nodepreload_DATA += node-recorder.cjs
+node-recorder.cjs: src/broodd/compat/recorder.cjs
+	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/recorder.cjs $@
+EXTRA_DIST += src/broodd/compat/recorder.cjs
+CLEANFILES += node-recorder.cjs
+
+nodist_nodepreload_DATA += node-sourcemap.cjs
+node-sourcemap.cjs: src/broodd/compat/sourcemap.cjs
+	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/sourcemap.cjs $@
+EXTRA_DIST += src/broodd/compat/sourcemap.cjs
+CLEANFILES += node-sourcemap.cjs

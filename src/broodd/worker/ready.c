@@ -116,7 +116,7 @@ take_message(struct readiness *r, const struct notify_message *m)
 	struct event ev = {.worker = p->worker};
 
 	if (m->stack[0])
-		stacks_on_answer(p, m->stack);
+		stacks_on_answer(p, m->stack, m->socket);
 	if (m->status[0])
 		snprintf(p->report.status, sizeof(p->report.status), "%s", m->status);
 	if (m->extend_us != 0) {
@@ -164,8 +164,10 @@ read_notify(struct readiness *r, int fd, unsigned most)
 
 		if (got == 0 || got == -EAGAIN)
 			return false;
-		if (got > 0)
-			take_message(r, &m);
+		if (got < 0)
+			continue;
+		take_message(r, &m);
+		fd_close(&m.socket);
 	}
 	return true;
 }

@@ -5,6 +5,7 @@
 #include "broodd/worker/stacks.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -30,10 +31,12 @@
 #include "lib/spawn/spawn.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
+#include "lib/util/loopwatch.h"
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 
 #define RUNNING_MAX      4
 #define RESULT_BYTES_MAX (1024 * 1024)
@@ -44,7 +47,14 @@
 #define STACK_BYTES_MAX  2048
 #define WORDS_KEPT       5 /* lines of ordinary output after a stack */
 
-enum purpose { FOR_REQUEST, FOR_STALL, FOR_ABORT };
+enum purpose { FOR_REQUEST, FOR_STALL, FOR_ABORT, FOR_RECORDING, FOR_SNAPSHOT };
+
+/* ptrace makes epoll_wait() fail with EINTR, and a stall alone does not justify that. */
+static const char *const modes[] = {[FOR_REQUEST] = "pause",
+    [FOR_STALL] = "no-pause",
+    [FOR_ABORT] = "pause",
+    [FOR_RECORDING] = "record",
+    [FOR_SNAPSHOT] = "snapshot"};
 
 struct stack_capture {
 	struct stack_capture *prev, *next;
@@ -53,6 +63,8 @@ struct stack_capture {
 	struct tracked *process; /* NULL while it is queued */
 	int result_fd, answer_fd; /* its standard output and input */
 	int output_fd; /* of a sandboxed worker: a copy of its output, for a JVM's thread dump; or -1 */
+	int socket; /* to the worker's recorder, or -1 */
+	pid_t wanted; /* the process that is to be recorded; 0 = any */
 	uint64_t timeout_ms;
 	int abort_signal;
 	stacks_fn fn;
@@ -91,6 +103,13 @@ update_tap(struct proc *p)
 		output_source_tap(p->output, is_needed ? on_output : NULL, p);
 }
 
+/* Returns true if a client is waiting for the result. */
+static bool
+is_requested(const struct stack_capture *c)
+{
+	return c->purpose != FOR_STALL && c->purpose != FOR_ABORT;
+}
+
 static int
 start_helper(struct stack_capture *c)
 {
@@ -119,9 +138,8 @@ start_helper(struct stack_capture *c)
 	r = r < 0 ? r : fds[1];
 	(void)snprintf(pid, sizeof(pid), "%d", (int)p->pid);
 	(void)snprintf(since, sizeof(since), "%llu",
-	    c->purpose == FOR_REQUEST ? 0 : (unsigned long long)p->report.stall.since_us);
-	/* ptrace makes epoll_wait() fail with EINTR, and a stall alone does not justify that. */
-	(void)snprintf(mode, sizeof(mode), "%s", c->purpose == FOR_STALL ? "no-pause" : "pause");
+	    (unsigned long long)(is_requested(c) ? (uint64_t)c->wanted : p->report.stall.since_us));
+	(void)snprintf(mode, sizeof(mode), "%s", modes[c->purpose]);
 	(void)procfs_read(p->pid, "syscall", call, sizeof(call));
 	if (r >= 0)
 		r = p->ended || !la ? -ESRCH
@@ -145,6 +163,7 @@ capture_free(struct stack_capture *c)
 	fd_close(&c->result_fd);
 	fd_close(&c->answer_fd);
 	fd_close(&c->output_fd);
+	fd_close(&c->socket);
 	update_tap(c->proc);
 	mem_free(c);
 }
@@ -153,7 +172,7 @@ static void
 capture_end(struct stack_capture *c, json_t *processes, const char *error)
 {
 	if (c->fn)
-		c->fn(c->arg, processes, error);
+		c->fn(c->arg, processes, c->socket, error);
 	capture_free(c);
 }
 
@@ -207,7 +226,7 @@ on_helper_exit(void *arg, int wait_status)
 
 /* An abort cannot wait in the queue. Returns NULL with errno. */
 static struct stack_capture *
-capture_new(struct proc *p, enum purpose purpose, uint64_t timeout_ms, stacks_fn fn)
+capture_new(struct proc *p, enum purpose purpose, pid_t wanted, uint64_t timeout_ms, stacks_fn fn)
 {
 	struct stack_capture *c = mem_calloc(1, sizeof(*c));
 	int r = 0;
@@ -220,6 +239,8 @@ capture_new(struct proc *p, enum purpose purpose, uint64_t timeout_ms, stacks_fn
 	    .result_fd = -1,
 	    .answer_fd = -1,
 	    .output_fd = -1,
+	    .socket = -1,
+	    .wanted = wanted,
 	    .timeout_ms = timeout_ms,
 	    .fn = fn,
 	    .arg = c};
@@ -236,7 +257,18 @@ capture_new(struct proc *p, enum purpose purpose, uint64_t timeout_ms, stacks_fn
 struct stack_capture *
 stacks_take(struct proc *p, stacks_fn fn, void *arg)
 {
-	struct stack_capture *c = capture_new(p, FOR_REQUEST, TIMEOUT_MS, fn);
+	struct stack_capture *c = capture_new(p, FOR_REQUEST, 0, TIMEOUT_MS, fn);
+
+	if (c)
+		c->arg = arg;
+	return c;
+}
+
+struct stack_capture *
+stacks_connect(struct proc *p, pid_t process, bool may_snapshot, stacks_fn fn, void *arg)
+{
+	struct stack_capture *c =
+	    capture_new(p, may_snapshot ? FOR_SNAPSHOT : FOR_RECORDING, process, TIMEOUT_MS, fn);
 
 	if (c)
 		c->arg = arg;
@@ -249,14 +281,28 @@ stacks_cancel(struct stack_capture *c)
 	c->fn = NULL;
 }
 
-void
-stacks_on_answer(const struct proc *p, const char *text)
+/* An operator must never get the socket that an admin has asked for. */
+static bool
+is_answer_for(const struct stack_capture *c, const char *text)
 {
-	const struct stack_capture *c;
+	char head[32];
 
-	DL_FOREACH (p->loop->process->captures, c)
-		if (c->proc == p && c->process)
-			(void)send(c->answer_fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+	(void)snprintf(head, sizeof(head), LOOPWATCH_ANSWER "%d ", (int)tracked_pid(c->process));
+	return word_begins(text, head);
+}
+
+void
+stacks_on_answer(const struct proc *p, const char *text, int socket)
+{
+	struct stack_capture *c;
+
+	DL_FOREACH (p->loop->process->captures, c) {
+		if (c->proc != p || !c->process || !is_answer_for(c, text))
+			continue;
+		if (socket >= 0 && c->socket < 0)
+			c->socket = fcntl(socket, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+		(void)send(c->answer_fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+	}
 }
 
 /* --- the stack of a stall -------------------------------------------------------------------- */
@@ -306,7 +352,7 @@ keep_stack(struct stall_stack *s, const json_t *process, const json_t *thread)
 }
 
 static void
-on_stall_stack(void *arg, json_t *processes, const char *error)
+on_stall_stack(void *arg, json_t *processes, int socket, const char *error)
 {
 	const struct stack_capture *c = arg;
 	struct proc *p = c->proc;
@@ -316,6 +362,7 @@ on_stall_stack(void *arg, json_t *processes, const char *error)
 	const char *state = json_string_value(json_object_get(process, "state"));
 	bool was_told = s->place[0] != '\0';
 
+	(void)socket;
 	(void)error;
 	/* A stack from after the stall shows something else, unless the worker has saved it. */
 	if (w && state && strcmp(state, "idle") != 0 &&
@@ -355,7 +402,7 @@ begin_stall(struct proc *p, const struct worker *w)
 	*s = (struct stall_stack){.since_us = since_us, .noticed_us = now_us, .is_current = true};
 	/* The watchdog may be about to abort it, which takes the stack too. */
 	if (w->state == WORKER_STALLED)
-		(void)capture_new(p, FOR_STALL, TIMEOUT_MS, on_stall_stack);
+		(void)capture_new(p, FOR_STALL, 0, TIMEOUT_MS, on_stall_stack);
 }
 
 void
@@ -373,7 +420,7 @@ stacks_on_note(struct loop *l, const struct action *a)
 	p->report.stall.is_current = false;
 	/* V8 provides the stack of a native call only when the call returns. */
 	if (!p->report.stall.has_frames && p->report.blocked_since_us != 0)
-		(void)capture_new(p, FOR_STALL, TIMEOUT_MS, on_stall_stack);
+		(void)capture_new(p, FOR_STALL, 0, TIMEOUT_MS, on_stall_stack);
 }
 
 /* --- aborts ---------------------------------------------------------------------------------- */
@@ -400,7 +447,7 @@ stacks_delay_abort(struct loop *l, const struct action *a)
 		return false;
 	delay_ms = w->generation->conf->abort_timeout_ms / 2 + 1;
 	c = capture_new(
-	    p, FOR_ABORT, delay_ms < ABORT_DELAY_MS ? delay_ms : ABORT_DELAY_MS, on_stall_stack);
+	    p, FOR_ABORT, 0, delay_ms < ABORT_DELAY_MS ? delay_ms : ABORT_DELAY_MS, on_stall_stack);
 	if (c)
 		c->abort_signal = a->signal.signal;
 	return c != NULL;
@@ -454,7 +501,7 @@ stacks_forget(struct proc *p)
 	struct stack_capture *c, *next;
 
 	DL_FOREACH_SAFE (p->loop->process->captures, c, next) {
-		if (c->proc == p && c->purpose == FOR_REQUEST)
+		if (c->proc == p && is_requested(c))
 			capture_end(c, NULL, "the worker has exited");
 		else if (c->proc == p)
 			capture_free(c);

@@ -17,16 +17,22 @@ struct proc;
 struct stack_capture;
 
 /* Called once, and never from within stacks_take(). processes is the member of that name in the result of
- * "stack", borrowed. It is NULL if the capture has failed, and error then says why. */
-typedef void (*stacks_fn)(void *arg, json_t *processes, const char *error);
+ * "stack", borrowed. It is NULL if the capture has failed, and error then says why. socket is borrowed
+ * too, and is -1 unless stacks_connect() has got one. */
+typedef void (*stacks_fn)(void *arg, json_t *processes, int socket, const char *error);
 
 /* Starts taking the stack of a worker. The capture is freed after fn returns. Returns NULL with errno on failure. */
 struct stack_capture *stacks_take(struct proc *p, stacks_fn fn, void *arg);
+/* The same, but asks one process of the worker for a socket to its recorder. With process 0, brood-stack picks it.
+ * fn gets an array with only that process, as in the result of "record". */
+struct stack_capture *stacks_connect(
+    struct proc *p, pid_t process, bool may_snapshot, stacks_fn fn, void *arg);
 /* Makes sure that fn is not called. */
 void stacks_cancel(struct stack_capture *c);
 
-/* Passes an answer of the worker (lib/util/loopwatch.h) on to the brood-stack that has asked for it. */
-void stacks_on_answer(const struct proc *p, const char *text);
+/* Passes an answer of the worker (lib/util/loopwatch.h) on to the brood-stack that has asked for it. socket
+ * came with the answer and is borrowed, or is -1. */
+void stacks_on_answer(const struct proc *p, const char *text, int socket);
 
 /* Call this for each ACTION_NOTE. */
 void stacks_on_note(struct loop *l, const struct action *a);

@@ -39,11 +39,12 @@ struct notify_message {
 	bool has_interval;		/* WATCHDOG_USEC was there ... */
 	uint64_t interval_us;		/* ... with this */
 	char stack[LOOPWATCH_ANSWER_MAX + 1]; /* the whole datagram if it is a stack, else "" */
+	int socket; /* that came with a stack, for the caller to close; else -1 */
 	bool has_blocked;		/* BROOD_BLOCKED was there ... */
 	uint64_t blocked_ms;		/* ... with this */
 };
-/* Reads one datagram. 1: *ret filled. 0: nothing there. Negative errno otherwise. Descriptors
- * that came along are closed, which is what BARRIER=1 waits for; unknown lines are skipped; an
+/* Reads one datagram. 1: *ret filled. 0: nothing there. Negative errno otherwise. Other
+ * descriptors that came along are closed, which is what BARRIER=1 waits for; unknown lines are skipped; an
  * over-long datagram is dropped. */
 int notify_worker_read(int fd, struct notify_message *ret);
 

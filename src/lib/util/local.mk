@@ -37,6 +37,7 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/mem.c \
 	src/lib/util/mem.h \
 	src/lib/util/ownmark.h \
+	src/lib/util/passfd.h \
 	src/lib/util/pathsearch.c \
 	src/lib/util/pathsearch.h \
 	src/lib/util/procfs.c \

@@ -20,6 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/util/passfd.h"
 #include "lib/util/procfs.h"
 
 #define MS_NS            INT64_C(1000000)
@@ -173,22 +174,26 @@ is_connected(void)
 	       st.st_ino == watch.connection_inode;
 }
 
-/* Returns false if the socket is full, as it can be while the master is away. */
+/* Sends text, and a copy of the descriptor `passed` unless that is negative. Returns false if the socket is
+ * full, as it can be while the master is away. */
 static bool
-notify_master(const char *text)
+notify_master(const char *text, int passed)
 {
+	struct iovec part = {(void *)(uintptr_t)text, strlen(text)};
+	struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
+	union passfd_room room;
 	bool is_full;
 	int fd;
 
+	passfd_attach(&message, &room, passed);
 	if (is_connected())
-		return send(watch.connection, text, strlen(text), MSG_NOSIGNAL) >= 0 ||
-		       errno != EAGAIN;
+		return sendmsg(watch.connection, &message, MSG_NOSIGNAL) >= 0 || errno != EAGAIN;
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return true;
-	is_full = sendto(fd, text, strlen(text), MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
-	              sizeof(watch.master)) < 0 &&
-	          errno == EAGAIN;
+	message.msg_name = &watch.master;
+	message.msg_namelen = sizeof(watch.master);
+	is_full = sendmsg(fd, &message, MSG_NOSIGNAL) < 0 && errno == EAGAIN;
 	(void)close(fd);
 	return !is_full;
 }
@@ -275,10 +280,24 @@ answer_request(pid_t asker, int within_ms)
 	if (!is_idle)
 		loopwatch_await(thread, &s->is_pending);
 	is_idle |= !is_past && (atomic_load(&s->is_pending) || s->len == 0) && is_loop_idle();
-	(void)snprintf(text, sizeof(text), LOOPWATCH_ANSWER "%d %d %s %s %d\n%.*s", (int)asker,
+	(void)snprintf(text, sizeof(text), LOOPWATCH_ANSWER "%d %d %s %s %d%s\n%.*s", (int)asker,
 	    (int)watch.pid, watch.host->runtime, is_idle ? "idle" : state, (int)thread,
+	    watch.host->may_report && watch.host->may_report() ? " serves" : "",
 	    is_idle || atomic_load(&s->is_pending) ? 0 : (int)s->len, s->text);
-	(void)notify_master(text);
+	(void)notify_master(text, -1);
+}
+
+static void
+answer_with_socket(pid_t asker, bool may_snapshot)
+{
+	int fd = watch.host->open_recorder ? watch.host->open_recorder(may_snapshot) : -ENOTSUP;
+	char text[64];
+
+	(void)snprintf(text, sizeof(text), LOOPWATCH_ANSWER "%d %d socket %d", (int)asker,
+	    (int)watch.pid, fd < 0 ? -fd : 0);
+	(void)notify_master(text, fd);
+	if (fd >= 0)
+		(void)close(fd);
 }
 
 /* --- the thread ------------------------------------------------------------------------------ */
@@ -289,7 +308,7 @@ report_blocked(int64_t ms)
 	char text[48];
 
 	(void)snprintf(text, sizeof(text), "BROOD_BLOCKED=%" PRId64, ms);
-	return notify_master(text);
+	return notify_master(text, -1);
 }
 
 /* The coarse clock limits the cost to one precise reading for each tick of the kernel. */
@@ -390,7 +409,12 @@ run_thread(void *unused)
 		/* Parking only after a timeout limits the loop's signals to one per second. */
 		may_park =
 		    sigtimedwait(&wanted, &info, may_park && try_to_park() ? NULL : &wait) < 0;
-		if (!may_park && info.si_code == SI_QUEUE)
+		if (may_park || info.si_code != SI_QUEUE)
+			continue;
+		if (info.si_value.sival_int < 0)
+			answer_with_socket(
+			    info.si_pid, info.si_value.sival_int == LOOPWATCH_SNAPSHOT);
+		else
 			answer_request(info.si_pid, info.si_value.sival_int);
 	}
 	return unused;
