@@ -9,6 +9,7 @@
  *   --background              save the instance in the state directory, and write its log there
  *   --deploy                  start even a rejected release, and try migrations only once
  *   --typed                   like --deploy, but the history calls it a start
+ *   --undo                    like --deploy, but as a rollback, which runs no migration
  *   --keep-trying             treat the start as a boot, and keep retrying apps that fail
  *   --run                     started by `brood run`; see SIGNALS in broodd(8)
  *   --dev                     leave routine events out of the log
@@ -111,7 +112,7 @@ struct arguments {
 	const char *watcher_user, *watcher_group;
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
-	bool stops_orphans, deploy, typed, run, dev, watch, terminal;
+	bool stops_orphans, deploy, undo, typed, run, dev, watch, terminal;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -123,6 +124,7 @@ enum long_option {
 	OPTION_BACKGROUND,
 	OPTION_KEEP_TRYING,
 	OPTION_DEPLOY,
+	OPTION_UNDO,
 	OPTION_TYPED,
 	OPTION_ONLY,
 	OPTION_APPS,
@@ -165,6 +167,7 @@ static const struct option options[] = {
     {"background", no_argument, NULL, OPTION_BACKGROUND},
     {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
     {"deploy", no_argument, NULL, OPTION_DEPLOY},
+    {"undo", no_argument, NULL, OPTION_UNDO},
     {"typed", no_argument, NULL, OPTION_TYPED},
     {"only", required_argument, NULL, OPTION_ONLY},
     {"apps", required_argument, NULL, OPTION_APPS},
@@ -266,6 +269,9 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_TYPED:
 		a->deploy = a->typed = true;
+		break;
+	case OPTION_UNDO:
+		a->deploy = a->undo = true;
 		break;
 	case OPTION_ONLY:
 		a->only = optarg;
@@ -913,6 +919,7 @@ run_master(struct arguments a, char *directory, struct recalled *recalled)
 		return take_over(a.record_fd, &o);
 	o.source.environ = environ;
 	o.is_deploy = a.deploy;
+	o.undoes = a.undo;
 	o.is_typed = a.typed;
 	o.keep_trying = a.keep_trying;
 	o.only = a.only;

@@ -132,6 +132,7 @@ long_plain_system_tests = \
 	tests/system/deploy/own-project.bats \
 	tests/system/deploy/project-walk.bats \
 	tests/system/deploy/saved-releases.bats \
+	tests/system/deploy/undo.bats \
 	tests/system/node/preload.bats \
 	tests/system/deploy/policies.bats \
 	tests/system/recipes/programs.bats \

@@ -22,19 +22,34 @@ target_of(const struct app *a)
 	return a->ops->target ? a->ops->target : a->generation;
 }
 
-/* Returns true if the step of a waits for that of `first`. A rollback reverses the order, but does not
- * wait for an app whose old workers have to stop first. */
+static bool
+starts_any_app(const struct core *c)
+{
+	FOREACH_PLANNED (c, a)
+		if (a->ops->kind == OP_START || a->ops->kind == OP_RESTART)
+			return true;
+	return false;
+}
+
+/* Returns true if the step of a waits for that of `first`. */
 static bool
 follows(const struct app *a, const struct app *first)
 {
 	const struct op *op = a->ops;
+	bool is_after, is_before;
 
 	if (a == first || op->kind == OP_REMOVE)
 		return false;
-	if (op->step.undoes)
-		return first->ops->step.role != ROLE_LAST &&
-		       generation_comes_after(first->ops->step.from, a);
-	return generation_comes_after(target_of(a), first);
+	is_after = generation_comes_after(target_of(a), first);
+	is_before = op->step.undoes && generation_comes_after(first->ops->step.from, a);
+	if (!is_after && !is_before)
+		return false;
+	/* An app that a rollback starts has to be up before those that need it. */
+	if (!op->step.undoes || starts_any_app(a->core))
+		return is_after;
+	/* Any other rollback reverses the order, but does not wait for an app whose old workers have
+	 * to stop first. */
+	return is_before && first->ops->step.role != ROLE_LAST;
 }
 
 /* --- renamed apps --------------------------------------------------------------------------- */
@@ -129,7 +144,11 @@ must_end(const struct app *a, const struct generation *g)
 static bool
 skips_run(const struct app *a)
 {
-	if (!a->ops->step.undoes || a->ops->kind != OP_RELOAD)
+	if (a->ops->kind != OP_RELOAD)
+		return false;
+	if (migration_is_of(a, target_of(a)) && migration_is_skipped(a, target_of(a)))
+		return true;
+	if (!a->ops->step.undoes)
 		return false;
 	/* The job must have finished, or be a migration that keeps failing. */
 	if (!app_has_ended(a) && !(a->retry.generation && app_is_migration(a)))

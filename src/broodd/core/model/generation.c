@@ -34,6 +34,8 @@ generation_new(const struct core_target *t, unsigned number)
 		return NULL;
 	g->number = number;
 	generation_take_launch(g, t);
+	g->brought.is_rollback = g->released = t->undoes;
+	g->is_built = t->is_built;
 	g->intent = t->intent;
 	g->retries = t->retries;
 	g->ends_scale = t->ends_scale;

@@ -8,6 +8,9 @@
  * failed deploy, the serving code's own migration may fail. That failure is "excused": it is
  * reported, but the app starts anyway. It is not excused if a worker is ready and the variables are
  * untried, because the cause may be a mistyped password.
+ *
+ * The files of a release that brood has built never change, so in that situation its migration is
+ * not even tried.
  */
 #ifndef BROOD_CORE_MIGRATION_H
 #define BROOD_CORE_MIGRATION_H
@@ -41,6 +44,8 @@ void migration_note_run(struct app *a, const struct generation *g, bool has_succ
 /* Returns true if g's code has served before, but another release's migration has run since. The
  * schema may then be newer than the code. */
 bool migration_is_behind(const struct app *a, const struct generation *g);
+/* Returns true if g starts without its migration, which then counts as done. */
+bool migration_is_skipped(const struct app *a, const struct generation *g);
 /* Returns static text to append to the message about a failed migration of g; usually "". */
 const char *migration_advise(const struct app *a, const struct generation *g);
 /* Decides what happens to a migration of g that has failed `attempts` times in a row since

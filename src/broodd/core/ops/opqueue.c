@@ -509,6 +509,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	}
 	if (a->ordered)
 		return VERDICT_WAIT;
+	if (releasecommand_is_missing(g) && migration_is_skipped(a, g))
+		releasecommand_skip(a, g);
 	if (!releasecommand_is_missing(g))
 		return op->step.stage == STAGE_RELEASE || sleep_wake_for(a, op) ? VERDICT_WAIT
 		                                                                : VERDICT_BEGIN;

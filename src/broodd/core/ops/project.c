@@ -71,6 +71,13 @@ will_rest(const struct app *a)
 	return op || a->wanted == APP_REST;
 }
 
+/* The master's first start has nothing to undo, so such a target only skips its migration. */
+static bool
+is_rollback(const struct core *c, const struct event *ev)
+{
+	return c->apps && ev->configure.len > 0 && ev->configure.targets[0].undoes;
+}
+
 /* Returns true if the new configuration has to run as a deploy (deploy.h). A change to a single app
  * usually does not, because there is nothing to coordinate. */
 static bool
@@ -95,7 +102,7 @@ is_deploy(const struct core *c, const struct event *ev)
 	/* The master's first start has nothing to go back to. */
 	if (!c->apps)
 		return false;
-	if (changes > 1)
+	if (changes > 1 || is_rollback(c, ev))
 		return true;
 	/* Deploys run one at a time, so this change waits its turn behind one that is pending. */
 	return deploy_is_pending(c);
@@ -207,7 +214,8 @@ remove_app(struct app *a, const struct op_args *args, struct request *r)
 int
 project_configure(struct core *c, const struct event *ev)
 {
-	struct op_args args = {.slot = -1, .is_step = is_deploy(c, ev)};
+	struct op_args args = {
+	    .slot = -1, .is_step = is_deploy(c, ev), .undoes = is_rollback(c, ev)};
 	struct request *r = open_request(ev->request);
 
 	if (!r)

@@ -34,6 +34,16 @@ releasecommand_begin(struct app *a, struct generation *g)
 	note_app(a, NOTE_RELEASE_STARTED, false, "running the release command");
 }
 
+void
+releasecommand_skip(struct app *a, struct generation *g)
+{
+	g->released = true;
+	app_touch(a);
+	note_app(a, NOTE_STEP_EXCUSED, false,
+	    "skipping the release command, because another release has migrated the database "
+	    "since");
+}
+
 static bool
 has_process(const struct app *a)
 {

@@ -13,6 +13,8 @@ struct worker;
 
 /* Runs the release command of g. The app must have no other one running. */
 void releasecommand_begin(struct app *a, struct generation *g);
+/* Lets g start without its release command. */
+void releasecommand_skip(struct app *a, struct generation *g);
 /* Runs the command again before the idle worker starts, if release_rerun calls for that. Returns true if
  * the worker has to wait for such a run. */
 bool releasecommand_rerun_for(const struct worker *w);
