@@ -56,6 +56,11 @@ tests_fuzz_fuzz_when_SOURCES = tests/fuzz/fuzz_when.c $(fuzz_driver)
 tests_fuzz_fuzz_when_LDADD = $(CLIENT_LIBS)
 tests_fuzz_fuzz_when_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_needles
+tests_fuzz_fuzz_needles_SOURCES = tests/fuzz/fuzz_needles.c $(fuzz_driver)
+tests_fuzz_fuzz_needles_LDADD = $(CLI_LIBS)
+tests_fuzz_fuzz_needles_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_releasefile
 tests_fuzz_fuzz_releasefile_SOURCES = tests/fuzz/fuzz_releasefile.c $(fuzz_driver)
 tests_fuzz_fuzz_releasefile_LDADD = $(MASTER_LIBS)

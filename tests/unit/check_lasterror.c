@@ -69,8 +69,8 @@ add_report(struct str *out, size_t i)
 static struct str
 error_of(const char *words, const char *output, const char *signal)
 {
-	json_t *record = json_pack(
-	    "{s:s, s:s, s:s?}", "last_words", words, "last_output", output, "signal", signal);
+	json_t *record = json_pack("{s:s, s:s, s:s?, s:b}", "last_words", words, "last_output",
+	    output, "signal", signal, "has_stack", strstr(words, "Blocked in") == words);
 	struct str error = {0};
 	bool is_found = lasterror_of_exit(&error, record);
 

@@ -278,22 +278,23 @@ START_TEST(several_files_become_one_stream)
 	ck_assert(logstore_is_empty(s));
 	ck_assert_int_eq(logstore_add(s,
 	                     &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web", false, "",
-	                         "", "", 0, false, NULL},
+	                         "", "", 0, false, NULL, NULL},
+	                     NULL),
+	    0);
+	ck_assert_int_eq(logstore_add(s,
+	                     &(struct logstore_app){
+	                         "b", "bot", 1, "bot", false, "", "", "", 0, false, NULL, NULL},
+	                     NULL),
+	    0);
+	ck_assert_int_eq(logstore_add(s,
+	                     &(struct logstore_app){
+	                         "b", "no", 1, "bot", false, "", "", "", 0, false, NULL, NULL},
 	                     NULL),
 	    0);
 	ck_assert_int_eq(
 	    logstore_add(s,
-	        &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", "", 0, false, NULL},
+	        &(struct logstore_app){"b", "x", 1, "x", false, "", "", "", 0, false, NULL, NULL},
 	        NULL),
-	    0);
-	ck_assert_int_eq(
-	    logstore_add(s,
-	        &(struct logstore_app){"b", "no", 1, "bot", false, "", "", "", 0, false, NULL},
-	        NULL),
-	    0);
-	ck_assert_int_eq(
-	    logstore_add(s,
-	        &(struct logstore_app){"b", "x", 1, "x", false, "", "", "", 0, false, NULL}, NULL),
 	    -ENOENT);
 	ck_assert(!logstore_is_empty(s) && !logstore_has_twins(s));
 	ck_assert_uint_eq(logstore_rewind(s, 1000), 150);
@@ -304,10 +305,10 @@ START_TEST(several_files_become_one_stream)
 		logstore_take(s);
 	}
 	ck_assert_uint_eq(n, 150);
-	ck_assert_int_eq(
-	    logstore_add(s,
-	        &(struct logstore_app){"b", "web", 0, "bot", false, "", "", "", 0, false, NULL},
-	        NULL),
+	ck_assert_int_eq(logstore_add(s,
+	                     &(struct logstore_app){
+	                         "b", "web", 0, "bot", false, "", "", "", 0, false, NULL, NULL},
+	                     NULL),
 	    0);
 	ck_assert(logstore_has_twins(s));
 	logstore_free(s);
@@ -335,7 +336,7 @@ START_TEST(local_times_merge_across_a_repeated_hour)
 	ck_assert_str_eq(stamp, "2025-11-02T01:00:00.000-03:30");
 	for (unsigned k = 0; k < 2; k++) {
 		const struct logstore_app app = {
-		    "a", "web", 0, paths[k], false, paths[k], "", "", 0, false, NULL};
+		    "a", "web", 0, paths[k], false, paths[k], "", "", 0, false, NULL, NULL};
 		FILE *f = fopen(paths[k], "we");
 
 		ck_assert_ptr_nonnull(f);
@@ -504,7 +505,7 @@ START_TEST(bare_lines_end_where_the_masters_begin)
 		ck_assert_int_eq(
 		    logstore_add(s,
 		        &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "raw", true, "", "",
-		            newer > 0 ? "2000" : "9999", 0, false, trail},
+		            newer > 0 ? "2000" : "9999", 0, false, trail, NULL},
 		        NULL),
 		    0);
 		(void)logstore_rewind(s, SIZE_MAX);

@@ -4,7 +4,7 @@ cli_checks = tests/unit/check_cli_usage tests/unit/check_cli_list tests/unit/che
 	tests/unit/check_cli_recipe tests/unit/check_cli_verb tests/unit/check_findings \
 	tests/unit/check_import tests/unit/check_import_systemd tests/unit/check_import_text \
 	tests/unit/check_lasterror tests/unit/check_logfile tests/unit/check_naming \
-	tests/unit/check_memo tests/unit/check_ownlog \
+	tests/unit/check_memo tests/unit/check_needles tests/unit/check_ownlog \
 	tests/unit/check_promtext tests/unit/check_saved tests/unit/check_table tests/unit/check_top
 # What is reckoned from, or read back, comes from the master's own parser.
 tests_unit_check_cli_needs_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
@@ -22,6 +22,7 @@ tests_unit_check_lasterror_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_logfile_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_memo_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_naming_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_needles_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_ownlog_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_promtext_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_saved_LDADD = $(CLI_LIBS) $(CHECK_LIBS)

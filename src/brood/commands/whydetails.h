@@ -9,15 +9,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct cli;
 struct instance;
 struct port_sockets;
 struct str;
 struct term;
 
-/* Sets why["details"] (FINDINGS in brood(1)) for app, which is part of in->status. Leaves out what cannot be
- * read. deadline_us must not be 0. */
-void whydetails_collect(json_t *why, const struct instance *in, const json_t *app,
-    const struct port_sockets *sockets, uint64_t deadline_us);
+/* Sets why["details"] (FINDINGS in brood(1)) in each of the reports, which are {"app", "why"}. The app is part of
+ * in->status. Leaves out what cannot be read. */
+void whydetails_collect(const struct cli *cli, const struct instance *in, const json_t *reports,
+    const struct port_sockets *sockets);
 /* Marks the log entries that are older than all workers of a ready app, and removes those of another release
  * if asked to. why was requested at asked_ms of clock_wall_ms(). The result is only for printing. */
 void whydetails_mark_old(json_t *why, const json_t *app, uint64_t asked_ms, bool removes);

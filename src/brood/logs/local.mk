@@ -16,6 +16,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/logs/logsverb.c \
 	src/brood/logs/logtrail.c \
 	src/brood/logs/logtrail.h \
+	src/brood/logs/needles.c \
+	src/brood/logs/needles.h \
 	src/brood/logs/ownlog.c \
 	src/brood/logs/ownlog.h \
 	src/brood/logs/rawlog.c \

@@ -263,17 +263,17 @@ logfilter_is_on(const struct logfilter *f)
 static struct linelevel_run *
 find_run(struct logfilter *f, const struct logline *line)
 {
+	const char *app = line->app ? line->app : "";
 	struct logrun *r;
-	char whose[sizeof(r->whose)];
 
-	(void)snprintf(
-	    whose, sizeof(whose), "%d %d %d %s", line->slot, line->pid, line->is_stderr, line->app);
 	for (r = f->runs; r < f->runs + LOGFILTER_RUNS; r++)
-		if (strcmp(r->whose, whose) == 0)
+		if (r->slot == line->slot && r->pid == line->pid &&
+		    r->is_stderr == line->is_stderr &&
+		    strncmp(r->app, app, sizeof(r->app) - 1) == 0)
 			return &r->run;
 	r = &f->runs[f->runs_next++ % LOGFILTER_RUNS];
-	*r = (struct logrun){0};
-	memcpy(r->whose, whose, sizeof(whose));
+	*r = (struct logrun){.slot = line->slot, .pid = line->pid, .is_stderr = line->is_stderr};
+	(void)snprintf(r->app, sizeof(r->app), "%s", app);
 	return &r->run;
 }
 
@@ -297,6 +297,12 @@ logfilter_passes(struct logfilter *f, const struct logline *line)
 bool
 logfilter_matches(const struct logfilter *f, const struct logline *line)
 {
-	return !f->has_pattern ||
-	       (!line->is_lost && regexec(&f->pattern, line->text, 0, NULL, 0) == 0);
+	return !f->has_pattern || (!line->is_lost && needles_may_match(&f->needles, line->text) &&
+	                              regexec(&f->pattern, line->text, 0, NULL, 0) == 0);
+}
+
+bool
+logfilter_may_need(const struct logfilter *f, const char *text)
+{
+	return f->level >= 0 || f->defers_pattern || needles_may_match(&f->needles, text);
 }

@@ -28,6 +28,7 @@ struct logstore_app {
 	uid_t user; /* see logfile_open() */
 	bool is_shared; /* with is_raw: the master's own log is in the same file */
 	const struct logtrail *trail; /* with is_raw: the lines that the master has; or NULL */
+	void *tag; /* for logstore_peek_tag() */
 };
 
 /* filter: must outlive the store. Returns NULL if out of memory. */
@@ -49,6 +50,8 @@ bool logstore_has_hit_limit(const struct logstore *s);
 /* Returns the oldest line that was not taken yet, and its instance; NULL at the end. The line is valid until
  * the call of logstore_take(), which goes on to the next one. */
 const struct logline *logstore_peek(const struct logstore *s, const char **ret_instance);
+/* Returns the tag of the app that has that line, which must exist. */
+void *logstore_peek_tag(const struct logstore *s);
 void logstore_take(struct logstore *s);
 
 #endif

@@ -16,9 +16,13 @@
 static void
 copy_head(char head[HEAD_BYTES], const char *text, size_t len)
 {
-	size_t kept = 0;
+	size_t kept = len < HEAD_BYTES ? len : HEAD_BYTES - 1;
+	const char *escape = memchr(text, '\033', kept);
 
-	for (size_t i = 0; i < len && kept < HEAD_BYTES - 1;) {
+	if (escape)
+		kept = (size_t)(escape - text);
+	memcpy(head, text, kept);
+	for (size_t i = kept; i < len && kept < HEAD_BYTES - 1;) {
 		size_t color = text[i] == '\033' ? colour_length(text + i, len - i) : 0;
 
 		if (color > 0)
@@ -32,7 +36,7 @@ copy_head(char head[HEAD_BYTES], const char *text, size_t len)
 static bool
 begins_with_any(const char *line, const char *const *prefixes)
 {
-	while (*prefixes && !word_begins(line, *prefixes))
+	while (*prefixes && (**prefixes != *line || !word_begins(line, *prefixes)))
 		prefixes++;
 	return *prefixes != NULL;
 }

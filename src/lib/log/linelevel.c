@@ -45,6 +45,8 @@ is_letter(char c)
 static int
 level_of_word(const char *word, size_t len)
 {
+	if (len < strlen("err"))
+		return -1;
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (words[i].word[0] == (word[0] | 0x20) && strlen(words[i].word) == len &&
 		    strncasecmp(words[i].word, word, len) == 0)
@@ -112,20 +114,20 @@ linelevel_find(const char *text, size_t len)
 	if (len > 0 && text[0] == '{')
 		return level_of_json(text, len);
 	for (const char *at = text; at < head; at += n) {
-		const char *behind;
 		int level;
 
-		n = colour_length(at, (size_t)(end - at));
+		n = *at == '\033' ? colour_length(at, (size_t)(end - at)) : 0;
 		if (n > 0)
 			continue;
 		while (at + n < end && is_letter(at[n]))
 			n++;
-		level = n > 0 ? level_of_word(at, n) : -1;
-		behind = at + n;
-		behind += colour_length(behind, (size_t)(end - behind));
-		if (level >= 0 &&
-		    is_in_place(at, n, before, behind < end ? *behind : ' ', is_first))
-			return level;
+		level = level_of_word(at, n);
+		if (level >= 0) {
+			const char *behind = at + n + colour_length(at + n, (size_t)(end - at) - n);
+
+			if (is_in_place(at, n, before, behind < end ? *behind : ' ', is_first))
+				return level;
+		}
 		n += n == 0;
 		before = at[n - 1];
 		is_first = false;
