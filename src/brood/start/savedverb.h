@@ -7,16 +7,10 @@
 struct cli;
 struct reach;
 struct failure;
-struct instance_origin;
 struct saved;
 struct start;
 struct str;
 struct target;
-
-/* Saves an instance, and tells the user if it replaces another project. Sets o->run_dir. Returns 0, or
- * -1 with f. */
-int savedverb_keep(
-    const struct cli *cli, const char *name, struct instance_origin *o, struct failure *f);
 
 /* `brood start -- COMMAND` and `brood start -c FILE`: start a master, which saves the instance if that
  * works. Both return the exit code. */

@@ -6,6 +6,8 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/target/conffile.h \
 	src/brood/target/fanout.c \
 	src/brood/target/fanout.h \
+	src/brood/target/keep.c \
+	src/brood/target/keep.h \
 	src/brood/target/memo.c \
 	src/brood/target/memo.h \
 	src/brood/target/naming.c \

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "brood/cli/cli.h"
-#include "brood/start/savedverb.h"
+#include "brood/target/keep.h"
 #include "brood/target/recipe.h"
 #include "brood/target/saved.h"
 #include "lib/client/member.h"
@@ -121,7 +121,7 @@ save_instance(const struct cli *cli, struct instance *in, const json_t *source, 
 	}
 	if (r == 0)
 		r = all.failed || env.failed ? failure_set(f, CLI_SYSTEM, "out of memory")
-		                             : savedverb_keep(cli, in->name, &o, f);
+		                             : keep_instance(cli, in->name, &o, f);
 	words_free(&all);
 	words_free(&env);
 	return r;
