@@ -290,6 +290,86 @@ START_TEST(a_send_gives_its_data_on)
 }
 END_TEST
 
+static unsigned
+draw(unsigned *seed, unsigned n)
+{
+	return (unsigned)rand_r(seed) % n;
+}
+
+static void
+add_random_value(struct str *s, unsigned *seed, unsigned depth)
+{
+	static const char *const scalars[] = {"null", "-0.30000000000000004", "1e99", "1E+308", "1e309",
+	    "2e-999", "9223372036854775807", "9223372036854775808", "-9223372036854775809",
+	    "999999999999999999", "\"\"", "\"a plain text of several words\"", "\"12345678\\\\u0000\"",
+	    "\"123456é78\\u0000\"", "\"\\ud83d\\ude00\"", "\"\\ude00\"", "\"1234567\\\"{[\""};
+	static const char *const keys[] = {"a", "b", "c", "\\u0061", "ab", "", "data", "é"};
+	unsigned kind = depth > 0 ? draw(seed, 3) : 0;
+
+	if (kind == 0) {
+		str_add(s, scalars[draw(seed, sizeof(scalars) / sizeof(*scalars))]);
+		return;
+	}
+	str_add_char(s, kind == 1 ? '[' : '{');
+	for (unsigned i = 0, n = draw(seed, 4); i < n; i++) {
+		str_add(s, i > 0 ? ", " : "");
+		if (kind == 2)
+			str_addf(s, "\"%s\":", keys[draw(seed, sizeof(keys) / sizeof(*keys))]);
+		add_random_value(s, seed, depth - 1);
+	}
+	str_add_char(s, kind == 1 ? ']' : '}');
+}
+
+START_TEST(a_payload_is_unusual_exactly_if_jansson_rejects_it)
+{
+	struct str s = {0};
+
+	for (unsigned i = 0; i < 5000; i++) {
+		struct payload p;
+		json_t *tree;
+
+		str_reset(&s);
+		add_random_value(&s, &(unsigned){i}, 3);
+		p = (struct payload){.text = s.data, .len = s.len};
+		tree = json_loadb(s.data, s.len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
+		if (payload_check(&p) != PAYLOAD_OK || p.is_unusual != (tree == NULL))
+			ck_abort_msg("seed %u: %s", i, s.data);
+		json_decref(tree);
+	}
+	str_free(&s);
+}
+END_TEST
+
+static size_t json_allocations;
+
+static void *
+count_allocation(size_t size)
+{
+	json_allocations++;
+	return malloc(size);
+}
+
+START_TEST(an_ordinary_payload_never_becomes_a_tree)
+{
+	struct str s = {0};
+	json_malloc_t old_malloc;
+	json_free_t old_free;
+
+	str_add(&s, "{\"brood\":\"send\",\"to\":\"a\",\"data\":{\"id\":0");
+	for (int i = 0; i < 2000; i++)
+		str_addf(&s, ",\"k%d\":{\"id\":%d.5e10,\"text\":\"a\\n\\u00e9\"}", i, i);
+	str_add(&s, "}}");
+	json_get_alloc_funcs(&old_malloc, &old_free);
+	json_set_alloc_funcs(count_allocation, old_free);
+	decode(str_text(&s));
+	json_set_alloc_funcs(old_malloc, old_free);
+	ck_assert_int_eq(m.kind, MSG_SEND);
+	ck_assert_int_eq(m.data_status, PAYLOAD_OK);
+	ck_assert_uint_lt(json_allocations, 50); /* for the envelope */
+	str_free(&s);
+}
+END_TEST
+
 START_TEST(labels_are_sorted_and_quoted)
 {
 	decode("{\"brood\":\"metric\",\"name\":\"jobs_total\",\"type\":\"counter\",\"value\":2,"
@@ -467,6 +547,8 @@ main(void)
 	tcase_add_test(tc, w3_number_of_values_is_checked_before_parsing);
 	tcase_add_test(tc, w8_texts_are_short_and_escaped);
 	tcase_add_test(tc, a_send_gives_its_data_on);
+	tcase_add_test(tc, a_payload_is_unusual_exactly_if_jansson_rejects_it);
+	tcase_add_test(tc, an_ordinary_payload_never_becomes_a_tree);
 	tcase_add_test(tc, labels_are_sorted_and_quoted);
 	tcase_add_test(tc, metrics_that_brood_cannot_keep_are_no_fault);
 	tcase_add_test(tc, encoders_write_one_line_each);

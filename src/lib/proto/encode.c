@@ -130,16 +130,13 @@ void
 msg_add_message(struct str *out, const char *from, const struct payload *data)
 {
 	size_t begin = out->len;
-	json_t *name = json_string(from);
-	bool ok;
 
 	str_add(out, "{\"brood\":\"message\",\"from\":");
-	ok = add_json(out, name);
+	json_add_string(out, from, strlen(from));
 	str_add(out, ",\"data\":");
 	payload_add(out, data);
 	str_add_char(out, '}');
-	end_line(out, begin, ok);
-	json_decref(name);
+	end_line(out, begin, utf8_is_valid(from, strlen(from)));
 }
 
 void

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/proto/jsontext.h"
 #include "lib/util/array.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
@@ -116,30 +117,25 @@ frame_reader_feed(struct frame_reader *r, const char *data, size_t len, frame_fn
 	return failed;
 }
 
+/* Returns the position of the next byte that is not inside a string. */
+static const char *
+step_over(const char *at, const char *end)
+{
+	return *at == '"' ? json_text_skip_string(at, end) : at + 1;
+}
+
 size_t
 frame_json_depth(const char *data, size_t len, size_t limit)
 {
 	size_t depth = 0, deepest = 0;
-	bool in_string = false;
 
-	for (size_t i = 0; i < len; i++) {
-		char c = data[i];
-
-		if (in_string) {
-			if (c == '\\')
-				i++;
-			else if (c == '"')
-				in_string = false;
-			continue;
-		}
-		if (c == '"') {
-			in_string = true;
-		} else if (c == '{' || c == '[') {
+	for (const char *at = data, *end = data + len; at < end; at = step_over(at, end)) {
+		if (*at == '{' || *at == '[') {
 			if (++depth > deepest)
 				deepest = depth;
 			if (deepest > limit)
 				break;
-		} else if ((c == '}' || c == ']') && depth > 0) {
+		} else if ((*at == '}' || *at == ']') && depth > 0) {
 			depth--;
 		}
 	}
@@ -150,20 +146,11 @@ bool
 frame_json_is_vast(const char *data, size_t len)
 {
 	size_t values = 0;
-	bool in_string = false;
 
 	/* Each value has at least one byte. */
 	if (len <= FRAME_VALUES_MAX)
 		return false;
-	for (size_t i = 0; i < len; i++) {
-		char c = data[i];
-
-		if (in_string && c == '\\')
-			i++;
-		else if (c == '"')
-			in_string = !in_string;
-		else if (!in_string && (c == '{' || c == '[' || c == ','))
-			values++;
-	}
+	for (const char *at = data, *end = data + len; at < end; at = step_over(at, end))
+		values += *at == '{' || *at == '[' || *at == ',';
 	return values > FRAME_VALUES_MAX;
 }

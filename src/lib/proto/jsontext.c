@@ -13,8 +13,18 @@ struct scan {
 	uint64_t objects[JSON_TEXT_DEPTH_MAX / 64]; /* which of the open levels are objects */
 	struct json_member member; /* the one that is open in the outermost object */
 	json_member_fn fn;
+	json_token_fn on_token;
 	void *arg;
 };
+
+/* A token ends at the present position. */
+static void
+report_token(const struct scan *s, enum json_token_kind kind, const char *begin)
+{
+	if (s->on_token)
+		s->on_token(s->arg,
+		    &(struct json_token){kind, begin, (size_t)(s->at - begin), s->depth});
+}
 
 static bool
 is_digit(char c)
@@ -88,21 +98,44 @@ take_escape(struct scan *s)
 	return true;
 }
 
+/* Skips eight bytes at a time, as long as none is a quote, a backslash or a control character. */
+static const char *
+skip_plain_words(const char *at, const char *end)
+{
+	const uint64_t ones = UINT64_C(0x0101010101010101);
+
+	for (uint64_t w; end - at >= (ptrdiff_t)sizeof(w); at += sizeof(w)) {
+		uint64_t borrows;
+
+		memcpy(&w, at, sizeof(w));
+		/* Subtracting n from an ASCII byte sets its high bit if the byte is less than n. */
+		borrows = (w - ones * 0x20) | ((w ^ ones * '"') - ones) | ((w ^ ones * '\\') - ones);
+		if (borrows & ~w & ones * 0x80)
+			break;
+	}
+	return at;
+}
+
 static bool
 take_string(struct scan *s)
 {
 	if (s->at == s->end || *s->at != '"')
 		return false;
 	s->at++;
-	while (s->at < s->end && *s->at != '"') {
-		if ((unsigned char)*s->at < 0x20)
+	do {
+		const char *at = skip_plain_words(s->at, s->end);
+
+		while (at < s->end && *at != '"' && *at != '\\' && (unsigned char)*at >= 0x20)
+			at++;
+		s->at = at;
+		if (at == s->end || (unsigned char)*at < 0x20)
 			return false;
-		if (*s->at != '\\')
+		if (*at == '"') {
 			s->at++;
-		else if (!take_escape(s))
-			return false;
-	}
-	return take_word(s, "\"");
+			return true;
+		}
+	} while (take_escape(s));
+	return false;
 }
 
 static bool
@@ -141,6 +174,7 @@ enter(struct scan *s, bool object)
 	s->objects[level / 64] |= (uint64_t)object << (level % 64);
 	s->depth++;
 	s->at++;
+	report_token(s, JSON_TOKEN_OPEN, s->at - 1);
 	return true;
 }
 
@@ -156,6 +190,7 @@ take_key(struct scan *s)
 	begin = s->at;
 	if (!take_string(s))
 		return false;
+	report_token(s, JSON_TOKEN_KEY, begin);
 	if (s->depth == 1) {
 		s->member.key = begin + 1;
 		s->member.key_len = (size_t)(s->at - begin) - 2;
@@ -222,25 +257,52 @@ begin_container(struct scan *s, bool *ret_fault)
 	return true;
 }
 
-bool
-json_text_scan(const char *text, size_t len, json_member_fn fn, void *arg)
+static bool
+take_text(struct scan *s)
 {
-	struct scan s = {.at = text, .end = text + len, .fn = fn, .arg = arg};
 	bool fault = false, more = true;
 
 	while (more && !fault) {
-		char c = next_byte(&s);
+		char c = next_byte(s);
+		const char *begin = s->at;
 
 		if (c == '{' || c == '[') {
-			if (begin_container(&s, &fault))
+			if (begin_container(s, &fault))
 				continue;
-		} else if (take_scalar(&s)) {
-			finish_value(&s);
+		} else if (take_scalar(s)) {
+			report_token(s, JSON_TOKEN_SCALAR, begin);
+			finish_value(s);
 		} else {
 			return false;
 		}
-		more = !fault && go_on(&s, &fault);
+		more = !fault && go_on(s, &fault);
 	}
-	(void)next_byte(&s);
-	return !fault && s.at == s.end;
+	(void)next_byte(s);
+	return !fault && s->at == s->end;
+}
+
+bool
+json_text_scan(const char *text, size_t len, json_member_fn fn, void *arg)
+{
+	return take_text(&(struct scan){.at = text, .end = text + len, .fn = fn, .arg = arg});
+}
+
+bool
+json_text_walk(const char *text, size_t len, json_token_fn fn, void *arg)
+{
+	return take_text(&(struct scan){.at = text, .end = text + len, .on_token = fn, .arg = arg});
+}
+
+const char *
+json_text_skip_string(const char *at, const char *end)
+{
+	while ((at = memchr(at + 1, '"', (size_t)(end - at - 1))) != NULL) {
+		const char *backslashes = at;
+
+		while (backslashes[-1] == '\\')
+			backslashes--;
+		if ((at - backslashes) % 2 == 0)
+			return at + 1;
+	}
+	return end;
 }

@@ -24,4 +24,26 @@ typedef void (*json_member_fn)(void *arg, const struct json_member *m);
  * NULL) is called for each member of the outermost object, in order, also where a fault follows. */
 bool json_text_scan(const char *text, size_t len, json_member_fn fn, void *arg);
 
+enum json_token_kind {
+	JSON_TOKEN_OPEN, /* { or [ */
+	JSON_TOKEN_KEY,
+	JSON_TOKEN_SCALAR,
+};
+
+struct json_token {
+	enum json_token_kind kind;
+	const char *text; /* as written, with any quotes */
+	size_t len;
+	unsigned depth; /* open levels, including the one that this token opens */
+};
+
+typedef void (*json_token_fn)(void *arg, const struct json_token *t);
+
+/* Like json_text_scan(), but calls fn for each token at any depth. */
+bool json_text_walk(const char *text, size_t len, json_token_fn fn, void *arg);
+
+/* Returns the position after the string that opens at `at`, or end if the string is not closed. This
+ * validates nothing. */
+const char *json_text_skip_string(const char *at, const char *end);
+
 #endif

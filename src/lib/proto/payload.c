@@ -4,6 +4,7 @@
 #include "lib/proto/payload.h"
 
 #include <ctype.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,10 +12,28 @@
 #include "lib/proto/jsonparse.h"
 #include "lib/proto/jsontext.h"
 #include "lib/proto/msg.h"
+#include "lib/util/mem.h"
 #include "lib/util/str.h"
 
 #define DEPTH_MAX  (MSG_DEPTH_MAX - 1) /* the envelope takes one level */
 #define DIGITS_MAX 4300 /* Python's json.loads() raises ValueError for a longer integer */
+
+#define SAFE_DIGITS 18 /* fit into 64 bits */
+#define SAFE_EXPONENT \
+	2 /* digits; with SAFE_DIGITS before the point, the number fits into a double */
+#define KEY_BYTES_MIN 5 /* "":0, */
+#define PROBES_MAX    32 /* so that keys which were chosen to collide cost no more than others */
+
+/* What one pass over a payload shows. */
+struct survey {
+	const char *text;
+	unsigned depth;
+	bool has_long_integer;
+	bool is_suspect; /* Jansson may reject one of its numbers or keys */
+	uint32_t opened_at[DEPTH_MAX + 1]; /* by depth: the offset of the object that is open */
+	uint32_t *keys; /* a hash set of keys with their objects; 0 is a free place */
+	size_t keys_cap; /* a power of two */
+};
 
 const char *
 payload_status_to_string(enum payload_status status)
@@ -28,21 +47,6 @@ payload_status_to_string(enum payload_status status)
 	};
 
 	return phrases[status];
-}
-
-/* Returns the position after the string that opens at `at`, or end if the string is not closed. */
-static const char *
-skip_string(const char *at, const char *end)
-{
-	while ((at = memchr(at + 1, '"', (size_t)(end - at - 1))) != NULL) {
-		const char *backslashes = at;
-
-		while (backslashes[-1] == '\\')
-			backslashes--;
-		if ((at - backslashes) % 2 == 0)
-			return at + 1;
-	}
-	return end;
 }
 
 /* Returns the value of a string literal, or NULL if it has no escapes or Jansson rejects it. */
@@ -71,7 +75,7 @@ skip_value(const char *at, const char *end)
 {
 	size_t depth = 0;
 
-	for (; at < end; at = *at == '"' ? skip_string(at, end) : at + 1) {
+	for (; at < end; at = *at == '"' ? json_text_skip_string(at, end) : at + 1) {
 		bool closes = *at == '}' || *at == ']';
 
 		if (depth == 0 && (closes || *at == ','))
@@ -91,7 +95,7 @@ payload_find(const char *object, size_t len, const char *name, struct payload *r
 
 	do {
 		const char *key = memchr(at, '"', (size_t)(end - at));
-		const char *key_end = key ? skip_string(key, end) : end;
+		const char *key_end = key ? json_text_skip_string(key, end) : end;
 		const char *colon = memchr(key_end, ':', (size_t)(end - key_end));
 
 		if (!key || !colon)
@@ -103,47 +107,6 @@ payload_find(const char *object, size_t len, const char *name, struct payload *r
 		}
 	} while (at < end && *at == ',');
 	return false;
-}
-
-static bool
-has_long_integer(const struct payload *p)
-{
-	const char *at = p->text, *end = at + p->len;
-
-	while (at < end) {
-		const char *start = at;
-		bool is_integer = true;
-
-		if (!isdigit((unsigned char)*at)) {
-			at = *at == '"' ? skip_string(at, end) : at + 1;
-			continue;
-		}
-		for (; at < end && strchr("0123456789.eE+-", *at); at++)
-			is_integer = is_integer && isdigit((unsigned char)*at);
-		if (is_integer && at - start > DIGITS_MAX)
-			return true;
-	}
-	return false;
-}
-
-enum payload_status
-payload_check(struct payload *p)
-{
-	size_t depth = frame_json_depth(p->text, p->len, JSON_TEXT_DEPTH_MAX);
-	json_t *tree;
-
-	/* Text that is too deep for the scanner gets the benefit of the doubt. */
-	if (!utf8_is_valid(p->text, p->len) ||
-	    (depth <= JSON_TEXT_DEPTH_MAX && !json_text_scan(p->text, p->len, NULL, NULL)))
-		return PAYLOAD_INVALID;
-	if (depth > DEPTH_MAX)
-		return PAYLOAD_TOO_DEEP;
-	if (frame_json_is_vast(p->text, p->len))
-		return PAYLOAD_TOO_MANY_VALUES;
-	tree = jsonparse(p->text, p->len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
-	p->is_unusual = tree == NULL;
-	json_decref(tree);
-	return p->is_unusual && has_long_integer(p) ? PAYLOAD_INTEGER_TOO_LONG : PAYLOAD_OK;
 }
 
 /* Returns the UTF-16 code unit of the escape at text[at], or -1. */
@@ -162,9 +125,11 @@ read_escape(const char *text, size_t len, size_t at)
 static size_t
 find_unusual_escape(const char *text, size_t len, size_t at)
 {
-	for (; at < len; at += text[at] == '\\' ? 2 : 1) {
-		long unit = read_escape(text, len, at);
+	for (const char *next; at < len && (next = memchr(text + at, '\\', len - at)); at += 2) {
+		long unit;
 
+		at = (size_t)(next - text);
+		unit = read_escape(text, len, at);
 		if ((unit & ~0x3ff) == 0xd800 &&
 		    (read_escape(text, len, at + 6) & ~0x3ff) == 0xdc00)
 			at += 6;
@@ -172,6 +137,123 @@ find_unusual_escape(const char *text, size_t len, size_t at)
 			return at;
 	}
 	return len;
+}
+
+static size_t
+count_digits(const char *at, const char *end)
+{
+	const char *begin = at;
+
+	while (at < end && isdigit((unsigned char)*at))
+		at++;
+	return (size_t)(at - begin);
+}
+
+static void
+survey_number(struct survey *s, const char *at, const char *end)
+{
+	size_t digits;
+
+	at += *at == '-';
+	digits = count_digits(at, end);
+	at += digits;
+	s->has_long_integer |= digits > DIGITS_MAX && at == end;
+	s->is_suspect |= digits > SAFE_DIGITS;
+	if (at < end && *at == '.')
+		at += 1 + count_digits(at + 1, end);
+	if (at < end && at[1] != '-')
+		s->is_suspect |= count_digits(at + 1 + (at[1] == '+'), end) > SAFE_EXPONENT;
+}
+
+/* Returns false if the key's object may have such a key already. */
+static bool
+add_key(struct survey *s, const struct json_token *key)
+{
+	uint32_t hash = s->opened_at[key->depth] * 2654435761U;
+
+	/* With escapes, one key has several spellings. */
+	if (!s->keys || memchr(key->text, '\\', key->len))
+		return false;
+	for (size_t i = 0; i < key->len; i++)
+		hash = (hash ^ (unsigned char)key->text[i]) * 16777619U; /* FNV-1a */
+	hash ^= hash >> 15;
+	for (uint32_t i = 0; i < PROBES_MAX; i++) {
+		uint32_t *place = &s->keys[(hash + i) & (s->keys_cap - 1)];
+
+		if (*place == (hash | 1))
+			return false;
+		if (*place == 0) {
+			*place = hash | 1;
+			return true;
+		}
+	}
+	return false;
+}
+
+static void
+on_token(void *arg, const struct json_token *t)
+{
+	struct survey *s = arg;
+
+	if (t->depth > s->depth)
+		s->depth = t->depth;
+	if (t->depth > DEPTH_MAX)
+		return;
+	if (t->kind == JSON_TOKEN_OPEN)
+		s->opened_at[t->depth] = (uint32_t)(t->text - s->text);
+	else if (t->kind == JSON_TOKEN_KEY)
+		s->is_suspect = s->is_suspect || !add_key(s, t);
+	else if (*t->text == '-' || isdigit((unsigned char)*t->text))
+		survey_number(s, t->text, t->text + t->len);
+}
+
+/* Returns false if p is not JSON, or is too deep for the scanner. */
+static bool
+survey_payload(const struct payload *p, struct survey *ret)
+{
+	size_t keys_max = p->len / KEY_BYTES_MIN;
+	bool is_valid;
+
+	*ret = (struct survey){.text = p->text, .keys_cap = 16};
+	while (ret->keys_cap < keys_max && ret->keys_cap < 2 * FRAME_VALUES_MAX)
+		ret->keys_cap *= 2;
+	ret->keys = mem_calloc(ret->keys_cap, sizeof(*ret->keys));
+	is_valid = json_text_walk(p->text, p->len, on_token, ret);
+	mem_free(ret->keys);
+	ret->keys = NULL;
+	return is_valid;
+}
+
+static bool
+is_rejected_by_jansson(const struct payload *p)
+{
+	json_t *tree = jsonparse(p->text, p->len, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
+	bool is_rejected = tree == NULL;
+
+	json_decref(tree);
+	return is_rejected;
+}
+
+enum payload_status
+payload_check(struct payload *p)
+{
+	struct survey s;
+
+	if (!utf8_is_valid(p->text, p->len))
+		return PAYLOAD_INVALID;
+	/* Text that is too deep for the scanner gets the benefit of the doubt. */
+	if (!survey_payload(p, &s))
+		return frame_json_depth(p->text, p->len, JSON_TEXT_DEPTH_MAX) > JSON_TEXT_DEPTH_MAX
+		           ? PAYLOAD_TOO_DEEP
+		           : PAYLOAD_INVALID;
+	if (s.depth > DEPTH_MAX)
+		return PAYLOAD_TOO_DEEP;
+	if (frame_json_is_vast(p->text, p->len))
+		return PAYLOAD_TOO_MANY_VALUES;
+	/* A tree costs many times as much as the survey, so only a suspect payload gets one. */
+	p->is_unusual = find_unusual_escape(p->text, p->len, 0) < p->len ||
+	                (s.is_suspect && is_rejected_by_jansson(p));
+	return s.has_long_integer ? PAYLOAD_INTEGER_TOO_LONG : PAYLOAD_OK;
 }
 
 bool
@@ -195,7 +277,8 @@ payload_add(struct str *out, const struct payload *p)
 {
 	const char *run = p->text, *end = run + p->len;
 
-	for (const char *at = run; at < end; at = *at == '"' ? skip_string(at, end) : at + 1) {
+	for (const char *at = run; at < end;
+	     at = *at == '"' ? json_text_skip_string(at, end) : at + 1) {
 		/* This includes NUL, which Jansson overlooks after a number. */
 		if ((unsigned char)*at <= ' ') {
 			str_add_n(out, run, (size_t)(at - run));
@@ -220,7 +303,7 @@ payload_add_normalized(struct str *out, const struct payload *p)
 	while ((literal = memchr(at, '"', (size_t)(end - at))) != NULL) {
 		json_t *decoded;
 
-		at = skip_string(literal, end);
+		at = json_text_skip_string(literal, end);
 		decoded = decode_escapes(literal, (size_t)(at - literal));
 		if (!decoded)
 			continue;

@@ -171,13 +171,29 @@ utf8_sequence(const char *bytes, size_t len)
 	return 0;
 }
 
+/* Returns the length of a run of ASCII at bytes, in whole words of eight bytes. */
+static size_t
+count_ascii_words(const char *bytes, size_t len)
+{
+	size_t n = 0;
+
+	for (uint64_t word; len - n >= sizeof(word); n += sizeof(word)) {
+		memcpy(&word, bytes + n, sizeof(word));
+		if (word & UINT64_C(0x8080808080808080))
+			break;
+	}
+	return n;
+}
+
 bool
 utf8_is_valid(const char *bytes, size_t len)
 {
 	size_t n;
 
 	for (; len > 0; bytes += n, len -= n) {
-		n = utf8_sequence(bytes, len);
+		n = count_ascii_words(bytes, len);
+		if (n == 0)
+			n = utf8_sequence(bytes, len);
 		if (n == 0)
 			return false;
 	}
