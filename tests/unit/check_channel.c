@@ -3,11 +3,14 @@
  */
 #include <check.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/proto/payload.h"
 #include "lib/util/fd.h"
+#include "lib/util/str.h"
 #include "fakeloop.h"
 #include "broodd/worker/channel.h"
 #include "run_suite.h"
@@ -114,10 +117,176 @@ START_TEST(connections_that_a_worker_has_not_read_come_back)
 }
 END_TEST
 
+/* --- messages between workers --------------------------------------------------------------- */
+
+static int others[FAKE_SLOTS]; /* the ends of the workers in slots 1 and 2 */
+
+static void
+turn(unsigned n)
+{
+	while (n-- > 0)
+		(void)uv_run(&f.l.uv, UV_RUN_NOWAIT);
+}
+
+static void
+open_others(void)
+{
+	static const char ready[] = "{\"brood\":\"ready\"}\n";
+
+	for (unsigned i = 1; i <= 2; i++) {
+		int ends[2];
+
+		ck_assert_int_eq(
+		    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends), 0);
+		f.workers[i].number = i;
+		(void)snprintf(f.procs[i]->app, sizeof(p->app), "web");
+		f.procs[i]->channel = channel_open(f.procs[i], ends[0], MESSAGE_MAX);
+		others[i] = ends[1];
+		ck_assert_int_gt(send(others[i], ready, strlen(ready), 0), 0);
+	}
+	(void)snprintf(p->app, sizeof(p->app), "web");
+	say(ready);
+	turn(1);
+}
+
+/* Writes n messages for slot 1 at once. Returns false if the socket is full. */
+static bool
+send_to_slot_1(int fd, unsigned n, int digits)
+{
+	struct str text = {0};
+	bool is_sent;
+
+	while (n-- > 0)
+		str_addf(&text, "{\"brood\":\"send\",\"to\":\"%s.1\",\"data\":\"%0*d\"}\n", p->app,
+		    digits, 0);
+	is_sent = send(fd, text.data, text.len, MSG_DONTWAIT) == (ssize_t)text.len;
+	str_free(&text);
+	return is_sent;
+}
+
+/* Returns how many messages the worker in slot 0 could send before the master stopped reading. */
+static unsigned
+flood_until_held(void)
+{
+	unsigned n = 0;
+
+	for (; send_to_slot_1(worker, 1, 4000); n++) {
+		ck_assert_uint_lt(n, 1000);
+		turn(1);
+	}
+	return n;
+}
+
+START_TEST(w4_a_burst_gets_a_share_of_each_turn_and_no_fixed_rate)
+{
+	char sink[65536];
+
+	open_others();
+	ck_assert(send_to_slot_1(worker, 1000, 1));
+	ck_assert(send_to_slot_1(others[2], 1, 1));
+	turn(1);
+	ck_assert_uint_lt(p->report.messages_in, 300);
+	ck_assert_uint_eq(f.procs[2]->report.messages_in, 2);
+	for (unsigned i = 0; i < 5; i++) {
+		ck_assert(send_to_slot_1(worker, 1000, 1));
+		turn(20);
+		while (recv(others[1], sink, sizeof(sink), 0) > 0)
+			;
+	}
+	ck_assert_uint_eq(f.procs[1]->report.messages_out, 6001);
+}
+END_TEST
+
+START_TEST(w4_only_the_source_of_a_backlog_is_held_and_nothing_is_lost)
+{
+	char sink[65536];
+	unsigned n;
+
+	open_others();
+	n = flood_until_held();
+	ck_assert_uint_lt(f.procs[1]->report.messages_out, n);
+	for (unsigned i = 0; i < 10; i++) {
+		ck_assert(send_to_slot_1(others[2], 1, 1));
+		turn(1);
+	}
+	ck_assert_uint_eq(f.procs[2]->report.messages_in, 11);
+	for (unsigned i = 0; i < 100; i++) {
+		(void)recv(others[1], sink, sizeof(sink), 0);
+		turn(1);
+	}
+	ck_assert_uint_eq(f.procs[1]->report.messages_out, n + 10);
+	ck_assert_uint_eq(channel_dropped(f.procs[1]->channel), 0);
+}
+END_TEST
+
+START_TEST(w4_a_sender_does_not_wait_for_all_of_a_long_queue)
+{
+	struct str text = {0};
+	char sink[65536];
+	uint64_t before;
+
+	open_others();
+	str_addf(&text, "\"%04000d\"", 0);
+	for (unsigned i = 0; i < 250; i++)
+		(void)channel_send_message(&f.l, "web", 1, NULL, "cli",
+		    &(struct payload){.text = text.data, .len = text.len});
+	(void)flood_until_held();
+	before = p->report.messages_in;
+	/* The queue holds many times as much. */
+	for (unsigned i = 0; i < 4; i++) {
+		(void)recv(others[1], sink, sizeof(sink), 0);
+		turn(1);
+	}
+	ck_assert_uint_gt(p->report.messages_in, before);
+	ck_assert_uint_eq(channel_dropped(f.procs[1]->channel), 0);
+	str_free(&text);
+}
+END_TEST
+
+START_TEST(w4_a_held_sender_can_answer_a_drain)
+{
+	open_others();
+	(void)flood_until_held();
+	channel_send_drain(p->channel, 1000);
+	turn(20);
+	say("{\"brood\":\"stopping\"}\n");
+	turn(1);
+	ck_assert_int_eq(f.last.kind, EVENT_STOPPING);
+}
+END_TEST
+
+START_TEST(w4_a_held_sender_is_not_blamed_for_a_missing_pong)
+{
+	open_others();
+	channel_send_ping(p->channel);
+	(void)flood_until_held();
+	ck_assert_int_eq(f.last.kind, EVENT_ALIVE);
+	ck_assert_uint_eq(f.last.worker, p->worker);
+}
+END_TEST
+
+START_TEST(w4_the_end_of_a_receiver_releases_its_sender)
+{
+	unsigned n;
+
+	open_others();
+	n = flood_until_held();
+	fd_close(&others[1]);
+	turn(20);
+	ck_assert_uint_eq(p->report.messages_in, 1 + n);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
 	tcase_add_test(tc, connections_that_a_worker_has_not_read_come_back);
+	tcase_add_test(tc, w4_a_burst_gets_a_share_of_each_turn_and_no_fixed_rate);
+	tcase_add_test(tc, w4_only_the_source_of_a_backlog_is_held_and_nothing_is_lost);
+	tcase_add_test(tc, w4_a_sender_does_not_wait_for_all_of_a_long_queue);
+	tcase_add_test(tc, w4_a_held_sender_can_answer_a_drain);
+	tcase_add_test(tc, w4_a_held_sender_is_not_blamed_for_a_missing_pong);
+	tcase_add_test(tc, w4_the_end_of_a_receiver_releases_its_sender);
 	tcase_add_test(tc, w5_worker_that_takes_no_more_data_costs_no_turn_of_the_loop);
 }
 

@@ -220,6 +220,34 @@ START_TEST(a_rider_is_released_whatever_becomes_of_its_line)
 }
 END_TEST
 
+static void
+keep_rider(void *rider)
+{
+	(void)rider;
+}
+
+START_TEST(lines_are_gathered_up_to_one_with_a_rider)
+{
+	struct iovec parts[8];
+	struct outq q;
+
+	outq_init(&q, 4096);
+	ck_assert_int_eq(outq_push(&q, "ab\n", 3, true), 0);
+	ck_assert_int_eq(outq_push(&q, "c\n", 2, false), 0);
+	ck_assert_int_eq(outq_push_rider(&q, "d\n", 2, &q, keep_rider), 0);
+	ck_assert_int_eq(outq_push(&q, "e\n", 2, true), 0);
+	outq_advance(&q, 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 1), 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8), 2);
+	ck_assert_mem_eq(parts[0].iov_base, "b\n", 2);
+	ck_assert_uint_eq(parts[0].iov_len + parts[1].iov_len, 4);
+	outq_advance(&q, 4);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8), 1);
+	ck_assert_mem_eq(parts[0].iov_base, "d\n", 2);
+	outq_done(&q);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -236,6 +264,7 @@ main(void)
 	tcase_add_test(tc, a_line_larger_than_the_limit_costs_no_other);
 	tcase_add_test(tc, a_rider_leaves_with_the_first_byte_of_its_line);
 	tcase_add_test(tc, a_rider_is_released_whatever_becomes_of_its_line);
+	tcase_add_test(tc, lines_are_gathered_up_to_one_with_a_rider);
 	tcase_add_test(tc, f6_without_memory_the_queue_stays_as_it_was);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

@@ -5,6 +5,8 @@ src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/adopted.h \
 	src/broodd/worker/appcommand.c \
 	src/broodd/worker/appcommand.h \
+	src/broodd/worker/backpressure.c \
+	src/broodd/worker/backpressure.h \
 	src/broodd/worker/beat.c \
 	src/broodd/worker/beat.h \
 	src/broodd/worker/busy.c \

@@ -179,6 +179,22 @@ outq_peek(const struct outq *q, const char **ret_data)
 	return q->head->len - q->written;
 }
 
+size_t
+outq_gather(const struct outq *q, struct iovec *parts, size_t max)
+{
+	size_t n = 0, from = q->written;
+
+	for (struct outq_line *line = q->head; line != NULL && n < max; line = line->next) {
+		if (line->rider && n > 0)
+			break;
+		parts[n++] = (struct iovec){line->data + from, line->len - from};
+		if (line->rider)
+			break;
+		from = 0;
+	}
+	return n;
+}
+
 void
 outq_advance(struct outq *q, size_t n)
 {

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/uio.h>
 
 struct outq_line;
 
@@ -41,10 +42,13 @@ void *outq_last_rider(const struct outq *q);
 void outq_take_back(struct outq *q);
 /* What to write next; 0 bytes when empty. One line at most. */
 size_t outq_peek(const struct outq *q, const char **ret_data);
+/* Fills in at most max parts that can be written in one call, and returns their number. A line with a
+ * rider goes alone. */
+size_t outq_gather(const struct outq *q, struct iovec *parts, size_t max);
 /* Calls fn for what is left of each line that has no rider, in order. */
 void outq_walk(
     const struct outq *q, void (*fn)(void *arg, const char *data, size_t len), void *arg);
-/* n bytes of the peeked data were written. */
+/* n bytes of the peeked or gathered data were written. */
 void outq_advance(struct outq *q, size_t n);
 static inline bool outq_is_empty(const struct outq *q) { return q->bytes == 0; }
 

@@ -162,6 +162,69 @@ END
 	stop_master
 }
 
+@test "W4 a flood of messages for a stuck worker delays no command, restart or other worker" {
+	KEYS='message_max = 64K' speakers 4 --only-slot 0 --flood-channel \
+		--send '"{\"brood\":\"send\",\"to\":\"web.1\",\"data\":0}"'
+	stuck=$(worker 1) old=$(worker 3)
+	retry_until 20 slot_is 0 '.worker.messages_in > 20000' true
+	kill -STOP "$stuck"
+	say 2 '{"brood":"send","to":"web","data":"hello"}'
+	retry_until 20 heard 3 '"data":"hello"'
+	kill -KILL "$old"
+	retry_until 20 serves_anew 3 "$old"
+	# The flood goes on, so the stuck worker's queue overflows.
+	retry_until 30 slot_is 1 '.worker.messages_dropped > 0' true
+	kill -CONT "$stuck"
+	old=$(worker 0)
+	ctl restart web.0
+	[ "$(death_of 0 "$old" .code)" = 0 ]
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
+}
+
+# write_before_reading N: each worker writes N messages of 10 kB to the other one, and only then reads.
+write_before_reading() {
+	cat > "$T/writer.py" << 'END'
+import json, os, socket, sys, time
+n, slot = int(sys.argv[1]), int(os.environ["BROOD_SLOT"])
+channel = socket.socket(fileno=int(os.environ["BROOD_CHANNEL_FD"]))
+def say(**m):
+    channel.sendall(json.dumps(m).encode() + b"\n")
+say(brood="ready", offer=False)
+while not os.path.exists("go"):
+    time.sleep(0.05)
+for i in range(n):
+    say(brood="send", to=f"web.{1 - slot}", data=[i, "x" * 10000])
+got = 0
+for m in map(json.loads, channel.makefile()):
+    if m["brood"] == "drain":
+        break
+    if m["brood"] == "message" and m["data"][0] == got:
+        got += 1
+        if got == n:
+            say(brood="status", text="complete")
+END
+	write_conf << END
+[app:web]
+command = python3 writer.py $1
+directory = $T
+workers = 2
+listen = none
+ready = channel
+END
+	start_master
+	retry_until 20 app_is .ready 2
+	touch "$T/go"
+}
+
+@test "W4 two workers that block while writing to each other do not deadlock" {
+	need python3
+	write_before_reading 90
+	retry_until 30 slot_is 0 .worker.status complete
+	retry_until 30 slot_is 1 .worker.status complete
+	stop_master
+}
+
 @test "W5 a worker that does not read: oldest messages are dropped and counted" {
 	KEYS='message_max = 64K' speakers 2
 	before=$(anon_kb "$MASTER") deaf=$(worker 1)
