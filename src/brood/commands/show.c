@@ -640,17 +640,23 @@ int
 cmd_pid(const struct cli *cli, struct target *t)
 {
 	const char *target = t->name;
-	const json_t *app = NULL, *pid;
-	int slot = TARGET_ALL_SLOTS, code = CLI_OK;
+	const json_t *pid;
+	int code = CLI_OK;
 	struct failure f = {0};
 	json_t *pids, *doc;
 	size_t i;
 
-	if (instance_get_status(&t->instance, cli_deadline_us(cli, QUERY_MS), &f) < 0)
-		return cli_fail_done(cli, &f);
-	if (target && !(app = target_find_app(t->instance.status, target, &slot)))
+	if (target && !instance_named_app(&t->instance, target))
 		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, t->instance.name);
-	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(t->instance.status, "pid"));
+	if (target) {
+		doc = call(cli, t, "status", json_pack("{s:o}", "app", json_shown(t->app)), &f);
+		if (!doc)
+			return cli_fail_done(cli, &f);
+		pids = pids_of(target_only_app(doc), t->slot);
+		json_decref(doc);
+	} else {
+		pids = json_pack("[I]", number_of(client_hello(t->instance.client), "pid"));
+	}
 	if (json_array_size(pids) == 0)
 		code = cli_fail(cli, CLI_FAILED, "%s has no running worker; see `brood why %s`",
 		    target, target);

@@ -44,17 +44,14 @@ project_is_same_file(const char *a, const char *b)
 char *
 project_file_of(struct instance *in)
 {
-	struct failure ignored = {0};
-	bool has_file = in->state == INSTANCE_RUNNING &&
-	                instance_get_status(in, 0, &ignored) == 0 &&
-	                !json_is_true(json_object_get(in->status, "adhoc"));
+	const json_t *outline = instance_outline(in);
 	struct str path = {0};
 
-	failure_done(&ignored);
-	if (has_file && *text_of(in->status, "config") != '/')
-		str_addf(&path, "%s/", text_of(in->status, "directory"));
-	if (has_file)
-		str_add(&path, text_of(in->status, "config"));
+	if (!outline || json_is_true(json_object_get(outline, "adhoc")))
+		return NULL;
+	if (*text_of(outline, "config") != '/')
+		str_addf(&path, "%s/", text_of(outline, "directory"));
+	str_add(&path, text_of(outline, "config"));
 	return path.data;
 }
 
@@ -246,19 +243,33 @@ has_section(const char *file, const char *app)
 	return has;
 }
 
+void
+project_load(struct project *p)
+{
+	if (p->is_loaded)
+		return;
+	p->is_loaded = true;
+	p->conf = conffile_load(p->file, NULL);
+	for (size_t i = 0; p->conf && i < p->conf->apps_len; i++)
+		words_add(&p->apps, p->conf->apps[i]->name);
+}
+
 static bool
 has_app(const struct project *p, const char *app)
 {
 	return (p->apps.len > 0 && word_is(app, (const char *const *)p->apps.items)) ||
-	       (!p->conf && has_section(p->file, app));
+	       (p->is_loaded && !p->conf && has_section(p->file, app));
 }
 
 bool
-project_has(const struct project *p, const char *name)
+project_has(struct project *p, const char *name)
 {
 	char *app = target_split(NULL, name, &(int){0});
-	bool has = has_app(p, name) || (app && has_app(p, app));
+	bool has;
 
+	if (!has_app(p, name) && !(app && has_app(p, app)))
+		project_load(p);
+	has = has_app(p, name) || (app && has_app(p, app));
 	free(app);
 	return has;
 }
@@ -318,7 +329,7 @@ consider_running(struct candidates *c, const struct project *p, struct instance_
 		const json_t *app;
 		size_t i;
 
-		json_array_foreach(json_object_get(in->status, "apps"), i, app)
+		json_array_foreach(json_object_get(instance_outline(in), "apps"), i, app)
 		{
 			words_add(&apps, text_of(app, "name"));
 		}
@@ -341,20 +352,37 @@ own_places(const struct conf *conf)
 	return &own;
 }
 
+static bool
+runs_file(struct instance_list *l, const char *file)
+{
+	bool runs = false;
+
+	for (size_t i = 0; i < l->len && !runs; i++) {
+		char *own = project_file_of(&l->items[i]);
+
+		runs = project_is_same_file(file, own);
+		mem_free(own);
+	}
+	return runs;
+}
+
 /* Fills l with the masters in the usual places or, if the project has its master there, with those in its
  * own run directory. Returns 0, or -1 with f. */
 static int
 find_running(struct project *p, struct instance_scope scope, struct instance_list *l,
     struct candidates *c, struct failure *f)
 {
-	int r = instance_list_scan(scope, scope.instance_name, true, l, f);
+	int r = instance_list_scan(scope, scope.instance_name, false, l, f);
 	struct failure ignored = {0};
 	struct instance_list own;
 
+	/* Nothing fits better than the master of this very file, whatever the file says. */
+	if (!runs_file(l, p->file))
+		project_load(p);
 	consider_running(c, p, l);
 	if (c->fit != FIT_NONE || !(scope.places = own_places(p->conf)))
 		return r;
-	(void)instance_list_scan(scope, scope.instance_name, true, &own, &ignored);
+	(void)instance_list_scan(scope, scope.instance_name, false, &own, &ignored);
 	failure_done(&ignored);
 	consider_running(c, p, &own);
 	if (c->fit == FIT_NONE) {
@@ -392,9 +420,9 @@ note_hidden(struct project *p, const struct instance_list *l)
 }
 
 static bool
-is_pid_1(const struct instance *in)
+is_pid_1(struct instance *in)
 {
-	return number_of(in->status, "pid") == 1;
+	return number_of(instance_outline(in), "pid") == 1;
 }
 
 static void
@@ -410,7 +438,7 @@ note_neighbor(struct project *p, struct instance_list *l)
 		return;
 	n->instance = mem_strdup(found->name);
 	for (size_t i = 0; is_pid_1(found) && i < p->apps.len; i++)
-		if (target_find_app(found->status, p->apps.items[i], NULL))
+		if (instance_named_app(found, p->apps.items[i]))
 			n->is_substitute = true;
 }
 
@@ -429,14 +457,6 @@ choose(struct project *p, struct candidates *c)
 	words_add_from(&p->apps, &c->apps, 0);
 	words_free(&c->names);
 	words_free(&c->apps);
-}
-
-static void
-load(const char *file, struct project *ret)
-{
-	*ret = (struct project){.file = file, .conf = conffile_load(file, NULL)};
-	for (size_t i = 0; ret->conf && i < ret->conf->apps_len; i++)
-		words_add(&ret->apps, ret->conf->apps[i]->name);
 }
 
 const char *
@@ -460,11 +480,11 @@ project_find_procfile(void)
 bool
 project_defines(const char *file, const struct words *names)
 {
-	struct project p = {0};
+	struct project p = {.file = project_is_procfile(file) ? NULL : file};
 	bool has_all = true;
 
-	if (!project_is_procfile(file))
-		load(file, &p);
+	if (p.file)
+		project_load(&p);
 	for (size_t i = 0; has_all && i < names->len; i++)
 		has_all =
 		    p.file ? has_app(&p, names->items[i]) : procfileconf_has(file, names->items[i]);
@@ -480,7 +500,7 @@ project_open(const struct cli *cli, const char *file, struct project *ret)
 	struct failure ignored = {0};
 	struct instance_list running;
 
-	load(file, ret);
+	*ret = (struct project){.file = file};
 	(void)find_running(ret, cli_scope(cli), &running, &c, &ret->hidden);
 	note_hidden(ret, &running);
 	if (c.fit == FIT_NONE)
@@ -613,7 +633,7 @@ static int
 note_release(struct target *t, struct failure *f)
 {
 	char *file = project_file_of(&t->instance), *directory = directory_of(t->file);
-	const char *started_in = text_of(t->instance.status, "directory");
+	const char *started_in = text_of(instance_outline(&t->instance), "directory");
 	struct str path = {0};
 
 	if (file && directory && project_is_other_release(t->file, file) &&
@@ -636,16 +656,16 @@ find_by_file(const struct cli *cli, struct target *t, struct failure *f)
 {
 	struct candidates c = {0};
 	struct instance_list l;
-	struct project p;
+	struct project p = {.file = t->file};
 	int r;
 
-	load(t->file, &p);
 	r = find_running(&p, target_scope(cli, t), &l, &c, f);
 	choose(&p, &c);
 	if (r == 0 && p.doubt.exit_code)
 		r = failure_set(f, p.doubt.exit_code, "%s", str_text(&p.doubt.text));
 	for (size_t i = 0; r == 0 && p.instance && i < l.len; i++)
-		if (l.items[i].status && strcmp(l.items[i].name, p.instance) == 0) {
+		if (l.items[i].state == INSTANCE_RUNNING &&
+		    strcmp(l.items[i].name, p.instance) == 0) {
 			t->instance = instance_take(&l.items[i]);
 			r = 1;
 		}
@@ -676,7 +696,7 @@ find_by_name(const struct cli *cli, struct target *t, struct failure *f)
 	mem_free(file);
 	return is_own ? 1
 	              : failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", t->instance_name,
-	                    text_of(t->instance.status, "config"), t->file);
+	                    text_of(instance_outline(&t->instance), "config"), t->file);
 }
 
 int
@@ -719,7 +739,7 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
 		(void)json_object_set_new(
 		    names, s->name, rate_file(own, s->is_file ? s->command : NULL));
-	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
+	(void)instance_list_scan(cli_scope(cli), NULL, false, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++) {
 		struct instance *in = &running.items[i];
 		char *file = project_file_of(in);

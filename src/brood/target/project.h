@@ -30,8 +30,9 @@ struct project_neighbor {
 /* A file, and what is known of its instance. */
 struct project {
 	const char *file;
-	struct conf *conf; /* NULL if the file has errors */
-	struct words apps; /* of the file, and of the running or saved instance */
+	bool is_loaded; /* see project_load() */
+	struct conf *conf; /* NULL if the file has errors, or is not loaded */
+	struct words apps; /* of the running or saved instance, and of the file if it is loaded */
 	char *instance; /* its name; NULL if it has none, or if that is in doubt */
 	const struct rundir_places *places; /* if it runs in a directory of its own; else NULL */
 	struct failure
@@ -60,6 +61,9 @@ int project_enter(const char *file, struct failure *f);
 /* Finds the instance of a file, which ret borrows. With -i, only that instance counts. Call project_done()
  * afterward. */
 void project_open(const struct cli *cli, const char *file, struct project *ret);
+/* Parses the file, unless that is done. A large file costs more than the rest of a command, so project_open()
+ * skips it while a master is running it. */
+void project_load(struct project *p);
 void project_done(struct project *p);
 /* Adds the instances without a file that were started within the project's directory and have that app. With a
  * NULL name, adds all such instances that run. */
@@ -68,7 +72,7 @@ void project_list_programs(
 /* Adds all saved instances without a file that were started within the project's directory. */
 void project_list_saved_programs(const struct cli *cli, const struct project *p, struct words *out);
 /* Returns true if the project has the app, or the app of that slot. Works for a file with errors too. */
-bool project_has(const struct project *p, const char *name);
+bool project_has(struct project *p, const char *name);
 /* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
 char *project_file_of(struct instance *in);
 /* The same for the directory of that file. If it is a release, returns the one that holds the releases. */

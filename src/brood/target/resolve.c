@@ -170,8 +170,7 @@ static void
 mention_project(const struct cli *cli, struct target *t)
 {
 	struct instance *in = &t->instance;
-	bool is_running = t->is_outside && (instance_named_app(in, t->name) ||
-	                                       target_find_app(in->status, t->name, NULL));
+	bool is_running = t->is_outside && instance_named_app(in, t->name);
 	char *file = is_running ? project_file_of(in) : NULL;
 
 	if (file)
@@ -318,17 +317,12 @@ target_explain(const struct target *t, struct failure *f)
 /* Returns true if the master lacks the app. If it is the only one that runs, it was picked without
  * checking its apps. */
 static bool
-may_mean_other(struct target *t)
+may_mean_other(const struct target *t)
 {
-	struct instance *in = &t->instance;
-	struct failure ignored = {0};
-	bool lacks = t->name && !t->instance_name && strcmp(in->name, t->name) != 0 &&
-	             !instance_named_app(in, t->name) &&
-	             instance_get_status(in, 0, &ignored) == 0 &&
-	             !target_find_app(in->status, t->name, NULL);
+	const struct instance *in = &t->instance;
 
-	failure_done(&ignored);
-	return lacks;
+	return t->name && !t->instance_name && strcmp(in->name, t->name) != 0 &&
+	       !instance_named_app(in, t->name);
 }
 
 /* Returns true, with f, if the name belongs to an instance that has no master here. */
@@ -349,13 +343,8 @@ is_absent(const struct cli *cli, const struct target *t, struct failure *f)
 static int
 split_name(struct target *t, struct failure *f)
 {
-	struct failure ignored = {0};
-	char *app;
+	char *app = target_split(client_hello(t->instance.client), t->name, &t->slot);
 
-	if (target_may_be_slot(t->name))
-		(void)instance_get_status(&t->instance, 0, &ignored);
-	failure_done(&ignored);
-	app = target_split(t->instance.status, t->name, &t->slot);
 	t->app = target_keep(t, app);
 	free(app);
 	return t->app ? 0 : failure_set(f, CLI_SYSTEM, "out of memory");
@@ -472,6 +461,7 @@ match_project(const struct cli *cli, const char *pattern, json_t *matches)
 	if (!file)
 		return false;
 	project_open(cli, file, &p);
+	project_load(&p);
 	scope.instance_name = p.instance;
 	scope.places = p.places ? p.places : scope.places;
 	if (p.instance)

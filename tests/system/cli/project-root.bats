@@ -66,3 +66,19 @@ serves() {
 	brood start -a own -n 1 -l "unix:$T/own.sock" -- badworker
 	[ "$(brood status --json | jq -r '.apps[0].name')" = own ]
 }
+
+@test "a command about one app reads neither the file nor the status of the others" {
+	need strace
+	release shop 1
+	cd shop
+	brood deploy
+	for command in status describe logs pid; do
+		strace -s 200 -e trace=sendto,openat -o "$T/trace" brood "$command" web > /dev/null
+		grep -q 'method.*hello' "$T/trace"
+		run -1 grep -E 'open.*brood[.]conf|status.....params...[{][}]' "$T/trace"
+	done
+	# An app that only the file has so far is still the project's.
+	printf '[app:mail]\ncommand = sleep 999\nlisten = none\nready = delay:1ms\n' >> current/brood.conf
+	brood reload mail
+	[ "$(brood pid mail.0)" = "$(brood pid mail)" ]
+}
