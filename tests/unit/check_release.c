@@ -328,6 +328,21 @@ START_TEST(a_variable_keeps_its_release)
 }
 END_TEST
 
+START_TEST(a_link_that_is_plain_for_one_app_still_counts_for_another)
+{
+	const char *keys = "command = sleep 1\n[env:web]\nDIRS = @/live/lib:@/current/lib";
+	struct release_source from = {.plain_paths = json_object()};
+
+	point("live", "blue");
+	for (int i = 0; i < 2; i++)
+		ck_assert_uint_eq(find_from(from, keys)->links.len, 1);
+	ck_assert_ptr_nonnull(json_object_get(from.plain_paths, placed("@/live/lib")));
+	from.known = find("command = sleep 1\ndirectory = live");
+	ck_assert_uint_eq(find_from(from, keys)->links.len, 2);
+	json_decref(from.plain_paths);
+}
+END_TEST
+
 START_TEST(a_target_cannot_change_a_shell_command)
 {
 	ck_assert_int_eq(rename("blue", "a;b"), 0);
@@ -531,6 +546,7 @@ main(void)
 	tcase_add_loop_test(t, neighboring_releases_are_in_different_places, 0, 16);
 	tcase_add_test(t, a_script_may_be_a_link_itself);
 	tcase_add_test(t, a_variable_keeps_its_release);
+	tcase_add_test(t, a_link_that_is_plain_for_one_app_still_counts_for_another);
 	tcase_add_test(t, a_target_cannot_change_a_shell_command);
 	tcase_add_test(t, equal_parts_are_the_same_release);
 	tcase_add_test(t, a_default_that_is_written_makes_no_other_release);

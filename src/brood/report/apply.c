@@ -67,6 +67,14 @@ apply_print_plan(const struct cli *cli, const json_t *plan)
 	str_free(&kept);
 }
 
+static bool
+starts_workers(const json_t *step)
+{
+	const char *action = text_of(step, "action");
+
+	return strcmp(action, "start") == 0 || strcmp(action, "reload") == 0;
+}
+
 bool
 apply_changes(const json_t *plan, const char *name)
 {
@@ -75,10 +83,23 @@ apply_changes(const json_t *plan, const char *name)
 
 	json_array_foreach(plan, i, step)
 	{
-		const char *action = text_of(step, "action");
-
 		if (name && strcmp(text_of(step, "app"), name) == 0)
-			return strcmp(action, "start") == 0 || strcmp(action, "reload") == 0;
+			return starts_workers(step);
 	}
 	return false;
+}
+
+json_t *
+apply_list_changed(const json_t *plan)
+{
+	json_t *names = json_object();
+	const json_t *step;
+	size_t i;
+
+	json_array_foreach(plan, i, step)
+	{
+		if (starts_workers(step))
+			(void)json_object_set_new(names, text_of(step, "app"), json_true());
+	}
+	return names;
 }

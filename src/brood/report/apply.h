@@ -14,5 +14,7 @@ struct cli;
 void apply_print_plan(const struct cli *cli, const json_t *plan);
 /* Returns true if the plan starts or rolls out that app; name may be NULL. */
 bool apply_changes(const json_t *plan, const char *name);
+/* Returns a new object with the names of all such apps as its keys, or NULL without memory. */
+json_t *apply_list_changed(const json_t *plan);
 
 #endif

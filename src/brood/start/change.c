@@ -88,16 +88,19 @@ on_progress(void *arg, const char *method, const json_t *params)
 static void
 print_summary(const struct course *c, struct target *t, const char *app)
 {
-	/* The operation has succeeded, even if this fails. */
-	json_t *status = client_call(t->instance.client, "status",
-	    json_pack("{s:s*}", "app", app), clock_now_us() + QUERY_MS * 1000, NULL);
-	json_t *apps = json_object_get(status, "apps");
+	json_t *changed = apply_list_changed(c->plan), *status = NULL, *apps;
 
+	/* The operation has succeeded, even if this fails. */
+	if (!c->plan || json_object_size(changed) > 0)
+		status = client_call(t->instance.client, "status", json_pack("{s:s*}", "app", app),
+		    clock_now_us() + QUERY_MS * 1000, NULL);
+	apps = json_object_get(status, "apps");
 	for (size_t i = json_array_size(apps); c->plan && i-- > 0;)
-		if (!apply_changes(c->plan, text_of(json_array_get(apps, i), "name")))
+		if (!json_object_get(changed, text_of(json_array_get(apps, i), "name")))
 			(void)json_array_remove(apps, i);
 	summary_print_apps(c->cli, t->instance.client, apps, progress_seen(c->progress),
 	    progress_release(c->progress), c->plan && !c->hides_plan);
+	json_decref(changed);
 	json_decref(status);
 }
 

@@ -121,17 +121,40 @@ counts_for_interpreter(const struct release *r, const struct link_walk *w)
 	                              (r->file && is_in_project_of(r->base, w->place)));
 }
 
+/* plain_paths maps a path in which no link counted to the places of its links. Only an app's known release
+ * can make one of those count. */
+static bool
+is_plain(const struct release_source *from, const char *path)
+{
+	const json_t *places = json_object_get(from->plain_paths, path);
+
+	for (size_t i = 0; places && from->known && i < from->known->links.len; i++)
+		if (json_object_get(places, from->known->links.items[i]))
+			return false;
+	return places != NULL;
+}
+
 void
 release_add_links(
     struct release *r, const struct release_source *from, const char *path, enum path_end end)
 {
 	struct link_walk w = {.directory = "/", .path = path, .len = strlen(path)};
+	bool may_be_plain = from->plain_paths && end == PATH_TO_ANYTHING;
 	char target[PATH_MAX];
+	json_t *places;
 
+	if (may_be_plain && is_plain(from, path))
+		return;
+	places = may_be_plain ? json_object() : NULL;
 	while (!r->is_incomplete && next_link(&w) && realpath(w.named, target)) {
-		if (index_of(r, w.place) < r->links.len ||
-		    !(end == PATH_TO_CODE || counts_anywhere(from, &w, target) ||
-		        (end == PATH_TO_INTERPRETER && counts_for_interpreter(r, &w))))
+		bool is_added = index_of(r, w.place) < r->links.len;
+		bool counts = is_added || end == PATH_TO_CODE ||
+		              counts_anywhere(from, &w, target) ||
+		              (end == PATH_TO_INTERPRETER && counts_for_interpreter(r, &w));
+
+		if (counts || json_object_set_new_nocheck(places, w.place, json_true()) < 0)
+			may_be_plain = false;
+		if (is_added || !counts)
 			continue;
 		r->id.has_runtime_link |= end == PATH_TO_INTERPRETER;
 		words_add(&r->targets, target);
@@ -139,6 +162,9 @@ release_add_links(
 			words_add(&r->links, w.place);
 		r->is_incomplete = r->links.failed || r->targets.failed;
 	}
+	if (may_be_plain && !r->is_incomplete)
+		(void)json_object_set_nocheck(from->plain_paths, path, places);
+	json_decref(places);
 }
 
 /* --- replacing ------------------------------------------------------------------------------ */
