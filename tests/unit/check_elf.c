@@ -8,6 +8,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/linux/elf.h"
+#include "lib/linux/elfcache.h"
 
 #define LOADER "/lib64/ld-test.so.1"
 
@@ -251,6 +252,31 @@ START_TEST(notes_with_wrong_lengths_end)
 }
 END_TEST
 
+START_TEST(the_cache_reads_a_changed_program_again)
+{
+	struct image im = plain_image();
+	struct stat before, after;
+	struct elf e;
+	int fd;
+
+	ck_assert_int_eq(read_image(&im, &e), 1);
+	fd = open(in_dir("program"), O_RDONLY | O_CLOEXEC);
+	ck_assert_int_eq(fstat(fd, &before), 0);
+	for (int i = 0; i < 2; i++) {
+		ck_assert_int_eq(elfcache_read(fd, &e), 1);
+		ck_assert_str_eq(e.loader, LOADER);
+	}
+	im.segments[0].p_type = PT_NULL;
+	do {
+		ck_assert_int_eq(read_image(&im, &e), 1);
+		ck_assert_int_eq(fstat(fd, &after), 0);
+	} while (memcmp(&before.st_ctim, &after.st_ctim, sizeof(after.st_ctim)) == 0);
+	ck_assert_int_eq(elfcache_read(fd, &e), 1);
+	ck_assert(!e.is_dynamic);
+	fd_close(&fd);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -265,5 +291,6 @@ main(void)
 	tcase_add_test(t, other_classes_are_foreign);
 	tcase_add_test(t, what_makes_no_sense_is_none);
 	tcase_add_test(t, notes_with_wrong_lengths_end);
+	tcase_add_test(t, the_cache_reads_a_changed_program_again);
 	return support_main("elf", t);
 }

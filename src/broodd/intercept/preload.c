@@ -17,6 +17,7 @@
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/elf.h"
+#include "lib/linux/elfcache.h"
 #include "lib/spawn/spawn.h"
 #include "lib/spawn/trap.h"
 #include "lib/util/fd.h"
@@ -33,7 +34,7 @@ bypasses_libc(pid_t pid)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	bypasses = fd >= 0 && elf_read(fd, &elf) == 1 && (elf.is_go || !elf.is_dynamic);
+	bypasses = fd >= 0 && elfcache_read(fd, &elf) == 1 && (elf.is_go || !elf.is_dynamic);
 	fd_close(&fd);
 	return bypasses;
 }

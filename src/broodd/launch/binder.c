@@ -34,6 +34,7 @@
 #include "lib/cmdline/nodewords.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/elf.h"
+#include "lib/linux/elfcache.h"
 #include "lib/linux/script.h"
 #include "lib/spawn/spawn.h"
 
@@ -46,7 +47,7 @@ read_head(const char *path, struct elf *ret)
 
 	if (fd < 0)
 		return -errno;
-	r = elf_read(fd, ret);
+	r = elfcache_read(fd, ret);
 	fd_close(&fd);
 	return r;
 }

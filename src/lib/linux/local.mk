@@ -16,6 +16,8 @@ src_lib_linux_liblinux_a_SOURCES = \
 	src/lib/linux/cred.h \
 	src/lib/linux/elf.c \
 	src/lib/linux/elf.h \
+	src/lib/linux/elfcache.c \
+	src/lib/linux/elfcache.h \
 	src/lib/linux/eventloop.c \
 	src/lib/linux/eventloop.h \
 	src/lib/linux/freeze.c \

@@ -21,7 +21,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/linux/elf.h"
+#include "lib/linux/elfcache.h"
 #include "lib/util/array.h"
 #include "lib/util/cpus.h"
 #include "lib/util/fd.h"
@@ -221,40 +221,14 @@ proc_is_dying(pid_t pid)
 	       status_has_signal(pid, "ShdPnd:", SIGKILL) == 1;
 }
 
-#define KNOWN_PROGRAMS 8
-
-/* A drain asks many times, so the answers for the last few programs are kept. */
 static bool
 runs_go_without_signals(pid_t pid)
 {
-	static struct {
-		dev_t dev;
-		ino_t ino;
-		struct timespec changed;
-		bool answer;
-	} known[KNOWN_PROGRAMS];
-	static size_t next;
 	struct procfs exe;
-	struct stat st;
-	size_t i = 0;
+	bool runs = procfs_open(&exe, pid, "exe") >= 0 && elfcache_is_go_without_signals(exe.fd);
 
-	if (procfs_open(&exe, pid, "exe") < 0 || fstat(exe.fd, &st) < 0) {
-		procfs_close(&exe);
-		return false;
-	}
-	while (i < KNOWN_PROGRAMS &&
-	       (known[i].dev != st.st_dev || known[i].ino != st.st_ino ||
-	           memcmp(&known[i].changed, &st.st_ctim, sizeof(st.st_ctim)) != 0))
-		i++;
-	if (i == KNOWN_PROGRAMS) {
-		i = next++ % KNOWN_PROGRAMS;
-		known[i].dev = st.st_dev;
-		known[i].ino = st.st_ino;
-		known[i].changed = st.st_ctim;
-		known[i].answer = elf_is_go_without_signals(exe.fd);
-	}
 	procfs_close(&exe);
-	return known[i].answer;
+	return runs;
 }
 
 /* Returns 1 or 0, or -1 if that cannot be seen. */
