@@ -480,6 +480,38 @@ START_TEST(successive_connections_meet_different_sockets)
 }
 END_TEST
 
+/* The map of a resident program has to grow with the app. Without privileges, the program is a classic one. */
+START_TEST(every_slot_and_target_of_a_growing_app_is_reached)
+{
+	static const unsigned sizes[] = {2, 64, 65, 300, 3};
+	static uint16_t slots[300];
+	struct ebpf_resident resident = {0};
+	int fds[4];
+	uint16_t port = open_group("127.0.0.1", 4, fds);
+
+	for (unsigned i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+		const unsigned n = sizes[i];
+		const struct steer_spec spec = {.slots = slots,
+		    .slots_len = n,
+		    .targets = slots,
+		    .targets_len = n,
+		    .resident = &resident,
+		    .sockets = 4};
+		unsigned tries = 0;
+
+		for (unsigned k = 0; k < n; k++)
+			slots[k] = k + 1 < n ? k % 3 : 3;
+		must_attach(fds[0], &spec);
+		for (unsigned k = 0; k < n; k++)
+			ck_assert_int_eq(hit_name(k, fds, 4), slots[k]);
+		while (hit(NULL, "127.0.0.1", port, fds, 4) != 3)
+			ck_assert_uint_lt(tries++, 30 * n);
+	}
+	ebpf_resident_done(&resident);
+	close_fds(fds, 4);
+}
+END_TEST
+
 /* Sixteen slots with two sockets each, of which the even slots use the second. */
 #define SLOTS 16u
 
@@ -938,6 +970,7 @@ main(void)
 	tcase_add_loop_test(t, sources_are_spread_by_their_hash, 0, 8);
 	tcase_add_test(t, r6_random_is_even_over_the_targets_and_nowhere_else);
 	tcase_add_loop_test(t, successive_connections_meet_different_sockets, 0, 2 * (int)KINDS);
+	tcase_add_test(t, every_slot_and_target_of_a_growing_app_is_reached);
 	tcase_add_test(t, r5_ebpf_sends_each_source_where_the_classic_program_did);
 	tcase_add_test(t, a_signal_does_not_fail_an_ebpf_program);
 	tcase_add_loop_test(t, r3_names_reach_their_sockets_80_of_80, 0, 2 * (int)KINDS);

@@ -47,12 +47,14 @@ static bool
 has(struct loop *l, const struct worker *w, const struct listener *ls)
 {
 	const struct generation *g = w->generation;
-	const struct proc *p =
-	    g->plan.picks_addresses && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
+	bool was_asked = was_asked_for(g->launch, ls);
+	/* This runs for every worker at each change of the table, so it avoids a needless lookup. */
+	bool may_differ = g->plan.picks_addresses && (g->plan.asks_to_listen || was_asked);
+	const struct proc *p = may_differ && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
 
 	if (p && p->node)
 		return node_serves(p->node, ls);
-	if (p && was_asked_for(g->launch, ls))
+	if (p && was_asked)
 		return ports_find(p, ls) != NULL;
 	return names(g->launch, ls);
 }

@@ -44,6 +44,7 @@ struct translation {
 	unsigned places[STEER_PROGRAM_MAX]; /* in out, of each classic instruction */
 	int counter; /* descriptor of a map with one value */
 	int lists; /* the same, for struct ebpf_lists; -1 = none */
+	unsigned entries_len; /* of those lists */
 	uint32_t start;
 };
 
@@ -150,8 +151,8 @@ translate_one(struct translation *t, const struct sock_filter *in, unsigned next
 	case EBPF_LOOK_UP:
 		put_map_address(t, t->lists, in->k);
 		put(t, BPF_ALU64 | BPF_AND | BPF_K, ACCUMULATOR, 0,
-		    EBPF_LIST_LEN - 1); /* for the verifier */
-		put(t, BPF_ALU64 | BPF_LSH | BPF_K, ACCUMULATOR, 0, 1);
+		    t->entries_len - 1); /* for the verifier */
+		put(t, BPF_ALU64 | BPF_LSH | BPF_K, ACCUMULATOR, 0, 2); /* an entry has 4 bytes */
 		put(t, BPF_ALU64 | BPF_ADD | BPF_X, BPF_REG_1, ACCUMULATOR, 0);
 		put(t, BPF_LDX | BPF_H | BPF_MEM, ACCUMULATOR, BPF_REG_1, 0);
 		return true;
@@ -271,7 +272,7 @@ static bool forbidden; /* the kernel has refused a program with EPERM */
 
 /* Returns the descriptor of the program, or a negative errno. */
 static int
-load_classic(const struct sock_filter *code, unsigned len, int lists)
+load_classic(const struct sock_filter *code, unsigned len, int lists, unsigned entries_len)
 {
 	static struct translation t; /* too large for the stack */
 	int r = 0;
@@ -280,6 +281,7 @@ load_classic(const struct sock_filter *code, unsigned len, int lists)
 		return forbidden ? -EPERM : -E2BIG;
 	t.counter = -1;
 	t.lists = lists;
+	t.entries_len = entries_len;
 	t.start = 0;
 	if (is_random(code, len)) {
 		/* Each program begins at another target, or the first would get more than the others. */
@@ -300,7 +302,7 @@ load_classic(const struct sock_filter *code, unsigned len, int lists)
 int
 ebpf_attach(int fd, const struct sock_filter *code, unsigned len)
 {
-	int program = load_classic(code, len, -1);
+	int program = load_classic(code, len, -1, 0);
 	int r = program < 0 ? program : attach_program(fd, program);
 
 	fd_close(&program);
@@ -330,14 +332,18 @@ int
 ebpf_attach_resident(struct ebpf_resident *r, int fd, const struct sock_filter *code, unsigned len,
     const struct ebpf_lists *lists)
 {
-	uint64_t hash = fnv_add(FNV_BEGIN, code, len * sizeof(*code)) | 1;
+	const uint32_t size = (uint32_t)(offsetof(struct ebpf_lists, entries) +
+	                                 lists->entries_len * sizeof(*lists->entries));
+	uint64_t hash =
+	    fnv_add(fnv_add(FNV_BEGIN, &size, sizeof(size)), code, len * sizeof(*code)) | 1;
 	int error;
 
 	if (hash != r->hash) {
 		ebpf_resident_done(r);
 		r->hash = hash;
-		r->map = forbidden ? -EPERM : make_map(BPF_MAP_TYPE_ARRAY, sizeof(*lists), 1);
-		r->program = r->map < 0 ? r->map : load_classic(code, len, r->map);
+		r->map = forbidden ? -EPERM : make_map(BPF_MAP_TYPE_ARRAY, size, 1);
+		r->program =
+		    r->map < 0 ? r->map : load_classic(code, len, r->map, lists->entries_len);
 	}
 	error = r->program < 0 ? r->program : set_entry(r->map, 0, lists);
 	/* A migration may have attached its own program in the meantime. */

@@ -25,21 +25,25 @@ int ebpf_attach(int fd, const struct sock_filter *code, unsigned len);
  * count as locked memory there, whose limit can be used up at any time. */
 int ebpf_check(void);
 
-#define EBPF_LIST_LEN 256 /* a power of two */
+#define EBPF_LIST_MAX 4096
 
 /* What a resident program reads from its map. It may see a mixture of old and new values, so every entry must
  * be valid, even beyond the end of its list. */
 struct ebpf_lists {
-	uint16_t targets[EBPF_LIST_LEN], slots[EBPF_LIST_LEN], targets_len;
+	uint16_t entries_len; /* a power of two; the map has only this many */
+	uint16_t targets_len;
+	struct ebpf_entry {
+		uint16_t target, slot;
+	} entries[EBPF_LIST_MAX];
 };
 
 /* Two more instructions for such a program. Their k is an offset into struct ebpf_lists. */
-#define EBPF_LOOK_UP (BPF_LD | BPF_H | BPF_MEM) /* A = (the list at k)[A] */
+#define EBPF_LOOK_UP (BPF_LD | BPF_H | BPF_MEM) /* A = the member at k, but of entries[A] */
 #define EBPF_MODULO  (BPF_ALU | BPF_MOD | BPF_X) /* A %= the value at k */
 
 /* A program that stays loaded while its lists change. All zero is none. */
 struct ebpf_resident {
-	uint64_t hash; /* of its code */
+	uint64_t hash; /* of its code and the size of its map */
 	int program, map; /* descriptors */
 };
 

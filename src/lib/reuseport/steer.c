@@ -48,6 +48,8 @@
 /* Among more targets two connections seldom meet by chance, and the kernel checks each program of eBPF. */
 #define TURN_MAX 64
 
+#define ENTRIES_MIN 64 /* of a resident program's map; another size needs another program */
+
 struct program {
 	struct sock_filter *code;
 	unsigned len;
@@ -213,7 +215,7 @@ emit_names(struct program *p, const struct steer_spec *spec)
 		if (spec->slots_len < raw)
 			need_less(p, spec->slots_len);
 		emit_list(p, spec->slots, spec->slots_len < raw ? spec->slots_len : raw,
-		    offsetof(struct ebpf_lists, slots));
+		    offsetof(struct ebpf_lists, entries[0].slot));
 	}
 	end_part(p);
 }
@@ -278,7 +280,7 @@ emit_table(struct program *p, const struct steer_spec *spec)
 		else
 			emit(p, BPF_ALU | BPF_MOD | BPF_K, spec->targets_len);
 	}
-	emit_list(p, spec->targets, spec->targets_len, offsetof(struct ebpf_lists, targets));
+	emit_list(p, spec->targets, spec->targets_len, offsetof(struct ebpf_lists, entries[0].target));
 }
 
 static bool
@@ -319,19 +321,22 @@ steer_compile(const struct steer_spec *spec, struct sock_filter *prog)
 static bool
 attach_resident(int fd, const struct steer_spec *spec, struct sock_filter *code)
 {
-	struct ebpf_lists lists = {.targets_len = (uint16_t)spec->targets_len};
+	struct ebpf_lists lists; /* only as much of it is written as the map takes */
 	int len;
 
 	if (!spec->resident || spec->by == STEER_BY_SOURCE || spec->slots_len < 2 ||
-	    spec->slots_len > EBPF_LIST_LEN || spec->targets_len > EBPF_LIST_LEN)
+	    spec->slots_len > EBPF_LIST_MAX || spec->targets_len > EBPF_LIST_MAX)
 		return false;
 	len = compile(spec, code, true);
 	if (len < 0)
 		return false;
-	for (unsigned i = 0; i < EBPF_LIST_LEN; i++) {
-		lists.targets[i] = spec->targets[i % spec->targets_len];
-		lists.slots[i] = spec->slots[i % spec->slots_len];
-	}
+	lists.targets_len = (uint16_t)spec->targets_len;
+	lists.entries_len = ENTRIES_MIN;
+	while (lists.entries_len < spec->slots_len || lists.entries_len < spec->targets_len)
+		lists.entries_len *= 2;
+	for (unsigned i = 0; i < lists.entries_len; i++)
+		lists.entries[i] = (struct ebpf_entry){
+		    spec->targets[i % spec->targets_len], spec->slots[i % spec->slots_len]};
 	return ebpf_attach_resident(spec->resident, fd, code, (unsigned)len, &lists) == 0;
 }
 
