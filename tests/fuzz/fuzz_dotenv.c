@@ -31,7 +31,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	REQUIRE(text);
 	if (size > 0)
 		memcpy(text, data, size);
-	(void)text_wide_encoding(text, size);
 	dotenv_init(&d, text, size);
 	while ((item = dotenv_next(&d)) != DOTENV_END) {
 		REQUIRE(d.line > line);

@@ -86,24 +86,6 @@ START_TEST(a_nul_byte_costs_its_line)
 }
 END_TEST
 
-START_TEST(wide_encodings_are_recognised)
-{
-	ck_assert_str_eq(text_wide_encoding("\xFF\xFE"
-	                                    "A\0=\0",
-	                     6),
-	    "UTF-16");
-	ck_assert_str_eq(text_wide_encoding("\xFE\xFF\0A\0=", 6), "UTF-16");
-	ck_assert_str_eq(text_wide_encoding("A\0=\0001\0\n\0", 8), "UTF-16");
-	ck_assert_str_eq(text_wide_encoding("\xFF\xFE\0\0A\0\0\0", 8), "UTF-32");
-	ck_assert_ptr_null(text_wide_encoding("A=1\n", 4));
-	ck_assert_ptr_null(text_wide_encoding("\xEF\xBB\xBF"
-	                                      "A=1\n",
-	    7));
-	ck_assert_ptr_null(text_wide_encoding("A=\0\n", 4));
-	ck_assert_ptr_null(text_wide_encoding("", 0));
-}
-END_TEST
-
 /* --- any value, written in any of the ways that can hold it --------------------------------- */
 
 static void
@@ -204,7 +186,6 @@ main(void)
 	tcase_add_loop_test(tc, lines_are_read_as_dotenv_compose_and_foreman_do, 0,
 	    (int)(sizeof(rows) / sizeof(rows[0])));
 	tcase_add_test(tc, a_nul_byte_costs_its_line);
-	tcase_add_test(tc, wide_encodings_are_recognised);
 	tcase_add_test(tc, what_is_written_is_read_back);
 	tcase_add_test(tc, a_lack_of_memory_is_told);
 	suite_add_tcase(s, tc);

@@ -25,12 +25,7 @@ origin_is_same_file(const char *a, const char *b)
 const char *
 origin_get_variable(const struct origin *o, const char *name)
 {
-	size_t len = strcspn(name, "=");
-
-	for (char *const *entry = o->environment.items; entry && *entry; entry++)
-		if (strncmp(*entry, name, len) == 0 && (*entry)[len] == '=')
-			return *entry + len + 1;
-	return NULL;
+	return environ_get(o->environment.items, name, strcspn(name, "="));
 }
 
 static void

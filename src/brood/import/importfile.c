@@ -18,11 +18,11 @@
 #include <unistd.h>
 
 #include "lib/util/cwd.h"
-#include "lib/format/dotenv.h"
 #include "lib/proto/foreign.h"
 #include "lib/spawn/trap.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "brood/cli/cli.h"
 #include "lib/linux/cred.h"
@@ -229,29 +229,14 @@ ends_in(const char *text, const char *end)
 	return len > n && strcasecmp(text + len - n, end) == 0;
 }
 
-/* Turns the line ends of old Macs, a lone "\r", into "\n". Otherwise the whole file would be one
- * line, and perhaps a comment. */
-static void
-mend_breaks(struct str *text)
-{
-	if (text->len > 0 && !memchr(text->data, '\n', text->len))
-		for (char *at = text->data; (at = strchr(at, '\r'));)
-			*at = '\n';
-}
-
 static int
 read_text(struct importfile *j, struct str *ret)
 {
 	int r = j->is_piped ? read_to_end(STDIN_FILENO, ret) : read_file(j->path, ret);
-	const char *wide = r == 0 ? text_wide_encoding(str_text(ret), ret->len) : NULL;
+	const char *fault = r == 0 ? text_find_fault(str_text(ret), ret->len) : NULL;
 
-	if (wide)
-		return cli_fail(
-		    j->cli, CLI_CONFIG, "%s: is encoded in %s; save it as UTF-8", j->file, wide);
-	if (r == 0) {
-		mend_breaks(ret);
-		return CLI_OK;
-	}
+	if (r == 0)
+		return fault ? cli_fail(j->cli, CLI_CONFIG, "%s: %s", j->file, fault) : CLI_OK;
 	if (r == -EFBIG)
 		return cli_fail(j->cli, CLI_CONFIG, "%s: is larger than 1 MiB", j->file);
 	return cli_fail(j->cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s: %s", j->file,

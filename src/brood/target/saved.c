@@ -52,19 +52,10 @@ pass_on(struct failure *f, int r, const struct err *e)
 
 /* ---- reading */
 
-static const char *
-find_value(char *const *env, const char *name)
-{
-	for (; env && *env; env++)
-		if (word_begins(*env, name) && (*env)[strlen(name)] == '=')
-			return *env + strlen(name) + 1;
-	return NULL;
-}
-
 const char *
 saved_get_variable(const struct saved *s, const char *name)
 {
-	return find_value(s->variables.items, name);
+	return environ_get(s->variables.items, name, strlen(name));
 }
 
 void

@@ -220,7 +220,6 @@ void hint_warn_of_comment(const struct value *v);
 /* expand.c: ${VAR}, ${VAR:-x}, $$. 0, -EINVAL with the reason in e and *ret_at, or -ENOMEM. */
 int expand_variables(
     const char *text, char *const *environ, struct str *out, size_t *ret_at, struct err *e);
-const char *environ_get(char *const *environ, const char *name, size_t len);
 /* Keeps the values of the variables in text out of later messages (lib/util/secret.h). */
 void hide_variables(struct load *l, const char *text);
 /* Returns true if message contains part of the value of a variable in text. */

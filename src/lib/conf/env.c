@@ -14,6 +14,7 @@
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
 #include "lib/util/err.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
@@ -155,10 +156,6 @@ take_file_lines(const struct value *v, const struct source_file *file, char *dat
 	char *line;
 	int r = 0;
 
-	if (memchr(data, '\0', len)) {
-		load_error(v->load, &at, "contains a NUL byte; not a text file");
-		return 0;
-	}
 	/* Lines of an old Mac end with CR alone. */
 	if (!memchr(data, '\n', len))
 		for (char *c = data; (c = strchr(c, '\r'));)
@@ -199,7 +196,6 @@ load_file(const struct value *v, const char *path, char **ret_path,
 	char *full = path_beside(v->entry->at.file->path, path), *data = NULL;
 	const struct source_file *file = full ? load_add_file(v->load, full, NULL, NULL) : NULL;
 	struct err e = {0};
-	const char *wide;
 	size_t len;
 	int r;
 
@@ -210,9 +206,8 @@ load_file(const struct value *v, const char *path, char **ret_path,
 		return -ENOMEM;
 	r = file_read(v->load->src, file->path, v->load->src->check_owner, v->base, &data, &len,
 	    NULL, NULL, &e);
-	wide = r == 0 ? text_wide_encoding(data, len) : NULL;
-	if (wide)
-		(void)value_error(v, "%s is encoded in %s; save it as UTF-8", file->path, wide);
+	if (r == 0 && memchr(data, '\0', len))
+		(void)value_error(v, "%s " TEXT_NOT_UTF8, file->path);
 	else if (r == 0)
 		r = take(v, file, data, len);
 	else if (r != -ENOMEM && v->load->src->defers_env_files)

@@ -15,16 +15,6 @@
 
 #define OFFSET_DIGITS_MAX 18 /* the sum fits in 64 bits */
 
-const char *
-environ_get(char *const *environ, const char *name, size_t len)
-{
-	for (; environ && *environ; environ++) {
-		if (strncmp(*environ, name, len) == 0 && (*environ)[len] == '=')
-			return *environ + len + 1;
-	}
-	return NULL;
-}
-
 static size_t
 name_length(const char *text)
 {

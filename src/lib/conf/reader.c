@@ -18,7 +18,6 @@
 
 #include "lib/util/array.h"
 #include "lib/util/blank.h"
-#include "lib/format/dotenv.h"
 #include "lib/util/err.h"
 #include "lib/format/filekind.h"
 #include "lib/util/fnv.h"
@@ -81,10 +80,6 @@ check_bytes(struct load *l, const struct line *line)
 				load_error(l, &at,
 				    "byte 0x%02x is not valid UTF-8; save the file as UTF-8",
 				    (unsigned char)line->text[i]);
-			return false;
-		}
-		if (line->text[i] == '\0') {
-			load_error(l, &at, "contains a NUL byte; not a text file");
 			return false;
 		}
 	}
@@ -557,13 +552,9 @@ refuse_foreign(const char *path, const char *data, size_t len, struct err *e)
 static int
 check_encoding(const char *data, size_t len, struct err *e)
 {
-	const char *wide = text_wide_encoding(data, len);
+	const char *fault = text_find_fault(data, len);
 
-	if (wide)
-		return err_set(e, -EINVAL, "is encoded in %s; save it as UTF-8", wide);
-	if (memchr(data, '\r', len) && !memchr(data, '\n', len))
-		return err_set(e, -EINVAL, "has CR-only line endings; save it with LF or CRLF");
-	return 0;
+	return fault ? err_set(e, -EINVAL, "%s", fault) : 0;
 }
 
 static int

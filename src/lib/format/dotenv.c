@@ -330,22 +330,6 @@ dotenv_next(struct dotenv *d)
 
 /* --- the whole ----------------------------------------------------------------------------- */
 
-const char *
-text_wide_encoding(const char *text, size_t len)
-{
-	size_t odd = 0, even = 0, n = len < 256 ? len : 256;
-
-	if (len >= 4 &&
-	    (memcmp(text, "\xFF\xFE\0\0", 4) == 0 || memcmp(text, "\0\0\xFE\xFF", 4) == 0))
-		return "UTF-32";
-	if (len >= 2 && (memcmp(text, "\xFF\xFE", 2) == 0 || memcmp(text, "\xFE\xFF", 2) == 0))
-		return "UTF-16";
-	/* Without a mark: each second byte of ASCII is 0. */
-	for (size_t i = 0; i < n; i++)
-		*(i % 2 ? &odd : &even) += text[i] == '\0';
-	return n >= 4 && (odd == 0) != (even == 0) && odd + even > n / 3 ? "UTF-16" : NULL;
-}
-
 void
 dotenv_init(struct dotenv *d, const char *text, size_t len)
 {

@@ -49,7 +49,4 @@ enum dotenv_item dotenv_next(struct dotenv *d);
 bool dotenv_failed(const struct dotenv *d); /* no memory */
 void dotenv_done(struct dotenv *d);
 
-/* "UTF-16" or "UTF-32" if that is what the text is, else NULL. */
-const char *text_wide_encoding(const char *text, size_t len);
-
 #endif

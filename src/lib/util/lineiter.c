@@ -5,6 +5,16 @@
 
 #include <string.h>
 
+const char *
+text_find_fault(const char *text, size_t len)
+{
+	if (memchr(text, '\0', len))
+		return TEXT_NOT_UTF8;
+	if (memchr(text, '\r', len) && !memchr(text, '\n', len))
+		return "has CR-only line endings; save it with LF or CRLF";
+	return NULL;
+}
+
 struct line_iter
 line_iter_of(const char *text, size_t len)
 {

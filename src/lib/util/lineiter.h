@@ -12,6 +12,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* For a file with a NUL byte, as every file in UTF-16 or UTF-32 has. */
+#define TEXT_NOT_UTF8 "is not UTF-8 text; save it as UTF-8"
+
 struct line_iter {
 	const char *text; /* the current line; not NUL-terminated */
 	size_t len; /* without the LF, but with a CR before it */
@@ -23,6 +26,9 @@ struct line_iter {
 
 /* Returns the length of the UTF-8 byte order mark that the text begins with, or 0. */
 size_t text_mark_length(const char *text, size_t len);
+/* Returns why a file cannot be split into lines, with the remedy, to follow its name in a message.
+ * Returns NULL if it can. */
+const char *text_find_fault(const char *text, size_t len);
 
 /* The text must outlive the iterator. It may contain NUL bytes, and may be NULL if len is 0. */
 struct line_iter line_iter_of(const char *text, size_t len);

@@ -18,6 +18,15 @@ words_are_equal(char *const *a, char *const *b)
 	return !*a && !*b;
 }
 
+const char *
+environ_get(char *const *list, const char *name, size_t len)
+{
+	for (; list && *list; list++)
+		if (strncmp(*list, name, len) == 0 && (*list)[len] == '=')
+			return *list + len + 1;
+	return NULL;
+}
+
 bool
 words_is_blank(char c)
 {

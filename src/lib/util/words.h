@@ -24,6 +24,9 @@ void words_add_from(struct words *w, const struct words *from, size_t i);
 
 /* Compares two NULL-terminated lists, either of which may be NULL. */
 bool words_are_equal(char *const *a, char *const *b);
+/* Returns the value of a variable in a NULL-terminated list of NAME=VALUE, or NULL. The name has len
+ * bytes. list may be NULL. */
+const char *environ_get(char *const *list, const char *name, size_t len);
 
 /* What stands between words. */
 bool words_is_blank(char c);

@@ -26,9 +26,7 @@ reads_supervisord() { brood import supervisord "$1"; }
 # cause COPY: a word that a message about this way of saving has
 cause() {
 	case $1 in
-	utf-16*) echo UTF-16 ;;
-	utf-32) echo UTF-32 ;;
-	windows-1252) echo UTF-8 ;;
+	utf-16* | utf-32 | windows-1252) echo UTF-8 ;;
 	cr*) echo 'CR-only line endings\|end with CR' ;;
 	no-break-spaces*) echo 'no-break space' ;;
 	letter-case) echo 'did you mean\|there are\|expected .master.\|no .program:NAME' ;;

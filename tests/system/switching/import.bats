@@ -258,9 +258,10 @@ END
 	[[ $output == *"is larger than 1 MiB" ]]
 	printf 'web: x\n' | iconv -t UTF-16 > wide
 	run -78 brood import Procfile wide
-	[[ $output == *"wide: is encoded in UTF-16; save it as UTF-8" ]]
+	[[ $output == *"wide: is not UTF-8 text; save it as UTF-8" ]]
 	printf '# old Mac\rweb: x\r' > mac
-	brood import Procfile mac | grep -qx "command = x"
+	run -78 brood import Procfile mac
+	[[ $output == *"mac: has CR-only line endings; save it with LF or CRLF" ]]
 	run -64 brood import what --json
 	[ "$(brood import supervisord a.conf --json 2> /dev/null | jq .error.exit)" = 78 ]
 }
