@@ -81,8 +81,8 @@ asker_free(struct asker *k)
 
 /* --- in the pool --------------------------------------------------------------------------------- */
 
-/* The control socket gives us our user's role, whose answers contain secrets. Masters before 0.5.0 ignore
- * the request for a lower one. */
+/* The control socket gives us our user's role, whose answers contain secrets, so this asks for a
+ * lower one. */
 static int
 connect_as_reader(struct asker *k, uint64_t deadline_us)
 {

@@ -10,7 +10,7 @@
  *
  * Standard input has the answers of loopwatch threads, a packet each.
  * SYSCALL is the content of /proc/PID/syscall. Under Yama, only an ancestor such as the master may read it.
- * PATH says where to look for tools; older masters pass none.
+ * PATH says where to look for tools.
  * For a sandboxed worker, descriptor 3 is a file to which the master copies the worker's output.
  */
 #include <fcntl.h>

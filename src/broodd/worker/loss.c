@@ -21,7 +21,7 @@ static const char *const warnings[LOSS_CAUSE_MAX] = {
                         "to enlarge its queue",
     [LOSS_UNREADABLE] =
         "that the worker cannot parse, such as one with \\u0000, half an emoji or a "
-        "huge number; if it uses libbrood, update that to 0.8.0 or later",
+        "huge number",
 };
 
 static void

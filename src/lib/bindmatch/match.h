@@ -16,8 +16,8 @@
 #define BIND_FDS_MAX       (1 << 20) /* above these addresses are not translated */
 
 /* listen() with this backlog asks the master whether the worker is listening at a trapped path, and
- * fails with ENOTCONN if not. A third argument has the low 32 bits of the file's inode number. Older
- * modules leave it undefined, and older masters ignore it; the answer is then for any path.
+ * fails with ENOTCONN if not. A third argument has the low 32 bits of the file's inode number. A
+ * worker keeps its module across upgrades, and an old module leaves that argument undefined.
  * On a UNIX socket that is listening already, it fails with EISCONN if other workers need that socket. */
 #define BIND_ASK_BACKLOG (-0x62726f6f)
 

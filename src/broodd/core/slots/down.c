@@ -14,7 +14,7 @@ down_has_served(const struct app *a)
 	/* A boot brings back apps that were running before it. */
 	if (a->is_from_boot || a->ever_ready)
 		return true;
-	/* An earlier master's record counts only after the first start, so that a start that
+	/* The previous master's record counts only after the first start, so that a start that
 	 * someone has typed can still fail. */
 	return a->has_served && firststart_is_over(a->core);
 }

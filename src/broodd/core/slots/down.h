@@ -22,7 +22,7 @@ enum down down_state_of(const struct app *a);
 bool down_is_retried(const struct app *a);
 /* Returns true if the app has a start that is waiting for another app, or for its release command. */
 bool down_has_waiting_start(const struct app *a);
-/* Returns true if the app has served. An earlier master's record does not count during a first start that
+/* Returns true if the app has served. The previous master's record does not count during a first start that
  * someone has typed. */
 bool down_has_served(const struct app *a);
 

@@ -242,7 +242,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 		return false;
 	}
 
-	/* The default limit never ends the retries of an app that served under an earlier master. */
+	/* The default limit never ends the retries of an app that served under a previous master. */
 	if (conf->restart_limit_unset && is_exempt(s)) {
 		waive(s, d);
 		return false;
