@@ -3,7 +3,7 @@
 #	node_web N LISTEN	a master with N workers of cluster.js, which opens those servers. KEYS:
 #				further lines of the app, VARIABLES: of its environment.
 
-load ../lib/slots
+load ../../lib/slots
 
 PROGRAM=$TESTS_DIR/system/programs/cluster.js
 

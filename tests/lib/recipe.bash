@@ -6,7 +6,7 @@
 #	recipe_survives_a_standstill	a worker that stands holds nobody up
 #	recipe_survives_a_kill		so does one that dies; it comes back
 
-load ../lib/slots
+load ../../lib/slots
 
 SLOW=60000 # ms that an answer may take: a limit for hangs, not for speed
 

@@ -14,7 +14,7 @@
 # SOURCES=N: clients come from N addresses. STALL_AFTER: for tests of hangs; by default, a worker
 # that waits for the CPU keeps its connections.
 
-load ../lib/recipe
+load ../../lib/recipe
 
 NPM=$top_builddir/tests/npm
 

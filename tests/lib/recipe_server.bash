@@ -13,7 +13,7 @@
 #
 # COPIES=N overrides `workers` in the recipe.
 
-load ../lib/recipe
+load ../../lib/recipe
 
 server_life() {
 	server_start "$1" "$2"
