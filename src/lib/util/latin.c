@@ -28,17 +28,6 @@ static const struct {
 } pairs[] = {{0xC6, "AE"}, {0xDE, "TH"}, {0xDF, "ss"}, {0xE6, "ae"}, {0xFE, "th"}, {0x132, "IJ"},
     {0x133, "ij"}, {0x152, "OE"}, {0x153, "oe"}, {0x1E9E, "SS"}};
 
-/* Decodes a character of two or three bytes. */
-static uint32_t
-decode(const char *text, size_t len)
-{
-	uint32_t c = (unsigned char)text[0] & (len == 2 ? 0x1F : 0x0F);
-
-	for (size_t i = 1; i < len; i++)
-		c = c << 6 | ((unsigned char)text[i] & 0x3F);
-	return c;
-}
-
 /* Returns false if c is no Latin letter with an accent. */
 static bool
 add_letter(struct str *out, uint32_t c)
@@ -69,7 +58,7 @@ latin_add_plain(struct str *out, const char *text)
 	str_add(out, "");
 	for (size_t i = 0; i < len; i += n) {
 		n = utf8_sequence(text + i, len - i);
-		if ((n == 2 || n == 3) && add_letter(out, decode(text + i, n)))
+		if (n > 0 && add_letter(out, utf8_code_point(text + i, n)))
 			continue;
 		n = n > 0 ? n : 1;
 		str_add_n(out, text + i, n);

@@ -200,7 +200,7 @@ utf8_is_valid(const char *bytes, size_t len)
 	return true;
 }
 
-static uint32_t
+uint32_t
 utf8_code_point(const char *bytes, size_t len)
 {
 	static const unsigned char first_mask[] = {0, 0x7F, 0x1F, 0x0F, 0x07};

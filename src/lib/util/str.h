@@ -43,6 +43,8 @@ void str_add_escaped(struct str *s, const char *bytes, size_t len);
 
 /* Length of the valid UTF-8 sequence at bytes (1 to 4), or 0 when there is none. */
 size_t utf8_sequence(const char *bytes, size_t len);
+/* Decodes one character. len is what utf8_sequence() has returned for it, and not 0. */
+uint32_t utf8_code_point(const char *bytes, size_t len);
 bool utf8_is_valid(const char *bytes, size_t len);
 /* Appends the character of code point c, which is at most 0x10FFFF. */
 void utf8_add(struct str *s, uint32_t c);
