@@ -46,8 +46,7 @@ is_being_deployed(const struct app *app, const struct generation *g)
 
 	if (!app->has_served || g == app->served || !op || op->deploy != g->brought.number)
 		return false;
-	return g->intent == INTENT_DEPLOY_ALL ||
-	       (g->intent == INTENT_DEPLOY && op->kind != OP_RESTART);
+	return g->intent == INTENT_DEPLOY_ALL || (g->intent == INTENT_DEPLOY && !g->is_restart);
 }
 
 static void
