@@ -27,7 +27,7 @@ enum figure {
 	HEAP, /* bytes */
 	CONNECTIONS, /* open ones; the most in a step */
 	NEW_CONNECTIONS, /* a second */
-	DEPLOYS, /* new generations in a step; not known if there were none */
+	DEPLOYS, /* in a step; not known if there were none */
 	CRASHES, /* likewise */
 	FIGURE_MAX
 };
@@ -60,6 +60,7 @@ struct app {
 	struct counters *slots;
 	size_t slots_len;
 	json_int_t generation, crashes; /* in the last answer */
+	json_t *release; /* likewise; NULL: unknown */
 	json_int_t connections_total; /* likewise, if has_total */
 	bool has_total;
 	/* Increases during the present step, and the time in which they came. */
@@ -91,6 +92,7 @@ app_free(struct app *a)
 {
 	free(a->name);
 	free(a->slots);
+	json_decref(a->release);
 	free(a);
 }
 
@@ -312,16 +314,30 @@ add_count(float *value, double n)
 		*value = (isnan(*value) ? 0 : *value) + (float)n;
 }
 
+/* A restart begins a generation too. It is a deploy only if it changes the release. */
+static bool
+has_deployed(const struct app *before, const json_t *app)
+{
+	const json_t *release = json_object_get(app, "release");
+
+	if (before->release && release && !json_equal(before->release, release))
+		return true;
+	return number_of(app, "generation") > before->generation &&
+	       json_is_true(json_object_get(app, "deployed"));
+}
+
 /* Notes the deploys and crashes since the last answer, unless that was too long ago to place them. */
 static void
 add_marks(struct app *a, const json_t *app, size_t at, uint64_t elapsed_ms)
 {
 	if (elapsed_ms > 0) {
-		add_count(&a->values[DEPLOYS][at], number_of(app, "generation") != a->generation);
+		add_count(&a->values[DEPLOYS][at], has_deployed(a, app));
 		add_count(&a->values[CRASHES][at], increase(a->crashes, number_of(app, "crashes")));
 	}
 	a->generation = number_of(app, "generation");
 	a->crashes = number_of(app, "crashes");
+	json_decref(a->release);
+	a->release = json_incref(json_object_get(app, "release"));
 }
 
 /* Clears the steps that have begun since the last answer. */

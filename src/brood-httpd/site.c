@@ -12,6 +12,7 @@
 #include "lib/proto/printable.h"
 #include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
+#include "lib/client/lasterror.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "lib/client/promtext.h"
@@ -139,17 +140,46 @@ make_status(const struct answer *a, struct visit *v, struct str *out)
 	                 : add_json_error(out, a);
 }
 
+/* Replaces the app's exit records under that key by copies with "error_line", the index of the line in
+ * last_words that names the error. */
+static void
+point_out_errors(json_t *app, const char *key)
+{
+	json_t *records = json_deep_copy(json_object_get(app, key)), *record;
+	size_t i;
+
+	json_array_foreach(records, i, record)
+	{
+		const char *words = text_of(record, "last_words"), *error = lasterror_find(words);
+		json_int_t line = 0;
+
+		if (!error)
+			continue;
+		for (; words < error; words++)
+			line += *words == '\n';
+		(void)json_object_set_new(record, "error_line", json_integer(line));
+	}
+	(void)json_object_set_new(app, key, records);
+}
+
 /* For page.js: the status with the last deaths and the history, from the step that it asks for. */
 static int
 make_page(const struct answer *a, struct visit *v, struct str *out)
 {
 	static const char *const without[] = {"metrics", NULL};
 	char from[24] = "";
-	json_t *page;
+	json_t *page, *app;
+	size_t i;
 
 	if (!a->status)
 		return add_json_error(out, a);
 	page = copy_status(a->status, without);
+	json_array_foreach(json_object_get(page, "apps"), i, app)
+	{
+		point_out_errors(app, "last_deaths");
+		point_out_errors(app, "last_runs");
+	}
+	(void)json_object_set_new(page, "now_ms", json_integer((json_int_t)a->wall_ms));
 	(void)json_object_set_new(page, "host", json_shown(v->httpd->machine));
 	(void)json_object_set_new(page, "keep_history", json_boolean(v->httpd->keep_history));
 	(void)brood_request_query(v->request, "from", from, sizeof(from));

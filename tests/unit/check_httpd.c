@@ -1,6 +1,7 @@
 /* check_httpd: brood-httpd's checks of names, and the figures of the last hour. */
 #include <check.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "brood-httpd/history.h"
@@ -163,6 +164,26 @@ START_TEST(a_deploy_loses_no_requests_or_errors)
 }
 END_TEST
 
+START_TEST(a_restart_is_a_deploy_only_if_it_changes_the_release)
+{
+	static const char *const apps[] = {
+	    "\"generation\": 1, \"release\": \"/1\"",
+	    "\"generation\": 2, \"release\": \"/1\"",
+	    "\"generation\": 3, \"release\": \"/1\", \"deployed\": true",
+	    "\"generation\": 3, \"release\": \"/1\", \"deployed\": true",
+	    "\"generation\": 4, \"release\": \"/2\"",
+	};
+	char text[128];
+
+	for (size_t i = 0; i < sizeof(apps) / sizeof(*apps); i++) {
+		(void)snprintf(
+		    text, sizeof(text), "{\"apps\": [{\"name\": \"web\", %s}]}", apps[i]);
+		add_text((100 + i) * STEP, text);
+	}
+	assert_values(figures(100), "deploys", "[null,null,1.0,null,1.0]");
+}
+END_TEST
+
 START_TEST(counters_become_rates)
 {
 	add(100 * STEP, 10, 50000, 1000, 5000, 4096);
@@ -235,6 +256,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, nothing_is_known_at_the_beginning);
 	tcase_add_test(tc, counters_become_rates);
 	tcase_add_test(tc, a_deploy_loses_no_requests_or_errors);
+	tcase_add_test(tc, a_restart_is_a_deploy_only_if_it_changes_the_release);
 	tcase_add_test(tc, a_new_process_begins_at_zero);
 	tcase_add_test(tc, a_pause_is_a_gap);
 	tcase_add_test(tc, an_hour_is_kept);

@@ -58,7 +58,7 @@ END
 	[ "$(find "$PICTURES" -name 'page-*.png' -size +4k | wc -l)" = 6 ]
 	[ "$(seen '[.views[] | select(.fits and .foreign == 0)] | length')" = 6 ]
 	[ "$(seen '[.views[] | select(.keepsFocus and .followsHidden)] | length')" = 6 ]
-	[[ $(seen '.views[0].summaries[0]') == "broken failed "* ]]
+	[[ $(seen '.views[0].summaries[0]') == "broken "*"failed "* ]]
 	[ "$(seen '.elsewhere | length')" = 0 ]
 	[ "$(seen '[.views[].title] | unique | .[]')" = "(!) brood on $(uname -n) – brood" ]
 	[ "$(seen '[.views[] | select(.name == "phone" and .listFits)] | length')" = 2 ]
@@ -130,7 +130,7 @@ END
 	retry_until 60 nothing_left
 	[[ $(seen '.views[0].text') == *"Refused release 2: a.0: exit 1"* ]]
 	[[ $(seen '.views[0].text') == *"keep_history = yes"* ]]
-	[[ $(seen '.views[0].summaries[1]') == "job running"* ]]
+	[[ $(seen '.views[0].summaries[1]') == "job "*" running"* ]]
 }
 
 page_has() {
@@ -179,7 +179,7 @@ END
 	retry_until 60 nothing_left
 	[ "$(seen '.views[0].title')" = "(!) brood on $(uname -n) – brood" ]
 	[[ $(seen '.views[0].text') == *"migrate needs attention."*"migrate: the migration failed"* ]]
-	[[ $(seen '.views[0].summaries[]') == *"migrate failed"* ]]
+	[[ $(seen '.views[0].summaries[]') == *"migrate "*" failed"* ]]
 }
 
 # look_once NAME: keeps one picture of the page under that name
@@ -219,7 +219,7 @@ END
 	retry_until 20 page_has '.last_deploy | .outcome == "failed" and keys == ["app", "command", "failure", "outcome", "release", "time"]'
 	look_once rejected
 	[[ $(seen '.views[0].text') == *"web: the link points to release <img src=x>, which was rejected"* ]]
-	[[ $(seen '.views[0].text') == *"Last deploy, "*" ago: failed (release <img src=x>)"* ]]
+	[[ $(seen '.views[0].text') == *"Last deploy of web, "*" ago: failed (release <img src=x>)"* ]]
 	[ "$(seen '.views[0].foreign')" = 0 ]
 	[[ $(seen '.views[0].text') != *healthy* ]]
 
@@ -228,7 +228,7 @@ END
 	look_once job
 	stop_master
 	retry_until 60 nothing_left
-	[[ $(seen '.views[0].text') == *"2 of 2 apps need attention."*"backup: the last run failed"* ]]
+	[[ $(seen '.views[0].text') == *"backup needs attention."*"backup: the last run failed"* ]]
 	[[ $(seen '.views[0].summaries[] | select(startswith("backup"))') == *"next run"* ]]
 }
 
