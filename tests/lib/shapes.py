@@ -56,6 +56,7 @@ WORKER = {
     "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL, "server_gone?": BOOL,
     "skipped_runs?": COUNT, "timeout_ms?": COUNT, "primary_skipped?": BOOL,
     "lost_message?": {"age_ms": COUNT, "text": TEXT},
+    "busy_for_ms?": COUNT, "heap_growth?": {"from_bytes": COUNT, "to_bytes": COUNT, "in_ms": COUNT},
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT, "open_fds?": COUNT, "max_fds?": COUNT,
@@ -76,7 +77,7 @@ FINDINGS = List({
     "kind": one_of("silent_peer not_ready failed_run "
                    "failed_migration few_descriptors stalled crashes_often http_errors "
                    "skipped_runs log_loss two_releases rejected_release long_queue failed_deploy skipped_check "
-                   "unmigrated "
+                   "unmigrated slow_responses growing_heap "
                    "failed_check"),
     "text": TEXT, "advice": TEXT, "slot?": COUNT,
 })
@@ -126,6 +127,9 @@ APP = {
     "recent_errors?": List({"generation": COUNT, "responses": COUNT, "errors": COUNT, "first_ms_ago": COUNT,
                             "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL,
                             "with_other_apps?": BOOL}),
+    "response_ms?": {"p50": NUMBER, "p95": NUMBER, "p99": NUMBER},
+    "response_trend?": {"responses": COUNT, "p95_ms": NUMBER, "earlier_responses?": COUNT, "earlier_p95_ms?": NUMBER},
+    "response_histogram?": {"counts": List(COUNT), "sum_us": COUNT}, "commit?": TEXT,
     "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
     "silent_peer?": {"address": TEXT, "silent_ms": COUNT, "connections": COUNT, "by_user?": BOOL},
     "findings?": FINDINGS, "long_queue?": CLIENTS, "monitored?": BOOL, "failed_in_place?": BOOL,
@@ -143,7 +147,7 @@ STATUS = {
     "started": TIME, "uptime_ms": COUNT, "config": TEXT, "directory": TEXT, "run_dir": TEXT,
     "state": one_of("running stopping"), "cpus": COUNT, "limits_memory": BOOL,
     "limits_cpu?": BOOL,
-    "needed_releases?": List({"release": TEXT}),
+    "needed_releases?": List({"release": TEXT}), "deploys?": {"ok": COUNT, "failed": COUNT},
     "last_deploy?": {"time": TIME, "command": one_of("deploy reload rollback"), "release?": TEXT,
                      "app?": TEXT, "outcome": one_of("running ok failed unknown"),
                      "failure?": FAILURE_KIND},

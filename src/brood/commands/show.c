@@ -291,6 +291,16 @@ add_release(struct str *line, const char *path, const char *implied)
 }
 
 static void
+print_response_times(const struct term *t, const json_t *app)
+{
+	struct str times = {0};
+
+	if (overview_add_response_times(&times, app))
+		(void)term_printf(t, "    ", "  response times: %s", str_text(&times));
+	str_free(&times);
+}
+
+static void
 print_findings(const struct term *t, const json_t *app)
 {
 	json_t *findings = findings_list(app), *finding;
@@ -344,6 +354,7 @@ cli_print_app_state(const struct cli *cli, const json_t *app, const char *implie
 		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
 	add_release(&line, text_of(app, "release"), implied);
 	(void)term_print_line(t, &line, "  ");
+	print_response_times(t, app);
 	print_findings(t, app);
 }
 
