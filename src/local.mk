@@ -47,4 +47,4 @@ MASTER_LIBS = src/broodd/libmaster.a src/broodd/control/libcontrol.a \
 	src/broodd/balance/libbalance.a src/broodd/worker/libworker.a \
 	src/broodd/launch/liblaunch.a src/broodd/listener/liblistener.a \
 	src/broodd/loop/libloop.a src/broodd/output/liboutput.a src/helpers/libhelpers.a \
-	$(API_LIBS) src/lib/bindmatch/libbindmatch.a $(UV_LIBS)
+	src/lib/client/libclient.a $(API_LIBS) src/lib/bindmatch/libbindmatch.a $(UV_LIBS)

@@ -9,10 +9,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/client/member.h"
 #include "lib/proto/msg.h"
+#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/jsonwrite.h"
 #include "lib/util/mem.h"
+#include "lib/util/secret.h"
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
 #include "broodd/api/json.h"
@@ -75,6 +78,8 @@ is_wanted(const struct conf_hook *conf, const struct journal_event *e)
 	    [HOOK_ON_STALLED] = is_event(e, "stalled", "stranded") || is_event(e, "blocked", NULL),
 	    [HOOK_ON_RECOVERED] = is_event(e, "recovered", NULL),
 	    [HOOK_ON_WARNING] = e->level != 'i',
+	    [HOOK_ON_REPLACED] = is_event(e, "worker_exit", NULL) &&
+	                         strcmp(e->codes.cause, cause_to_string(CAUSE_LIMIT)) == 0,
 	};
 
 	if (is_event(e, "hook_failed", NULL))
@@ -110,22 +115,32 @@ find_or_add(struct loop *l, const char *name)
 	return h;
 }
 
-/* Adds the members that a message to people needs: the event as one line that names the app, the last words
- * of a worker that ended, and the stack of one that is blocked. */
+/* Adds the instance, the host, and "line": the event as one line that names both, and the app. slot may be -1. */
+static void
+add_origin(const struct loop *l, const char *app, int slot, const char *text, json_t *object)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	struct str line = {0};
+
+	(void)gethostname(host, sizeof(host) - 1);
+	json_put_text(object, "instance", l->options.name);
+	json_put_text(object, "host", host);
+	if (app[0] && slot >= 0)
+		str_addf(&line, "%s.%d: ", app, slot);
+	else if (app[0])
+		str_addf(&line, "%s: ", app);
+	str_addf(&line, "%s [%s on %s]", text, l->options.name, host);
+	json_put_text(object, "line", str_text(&line));
+	str_free(&line);
+}
+
+/* Adds the last words of a worker that ended, and the stack of one that is blocked. */
 static void
 add_words(struct loop *l, const struct journal_event *e, json_t *object)
 {
 	const struct proc *p = is_event(e, "blocked", NULL) ? procs_find_pid(l, e->pid) : NULL;
 	const struct obituary *o = NULL;
-	struct str line = {0};
 
-	if (e->app[0] && e->slot >= 0)
-		str_addf(&line, "%s.%d: ", e->app, e->slot);
-	else if (e->app[0])
-		str_addf(&line, "%s: ", e->app);
-	str_add(&line, e->text);
-	json_put_text(object, "line", str_text(&line));
-	str_free(&line);
 	if (is_event(e, "worker_exit", NULL))
 		o = journal_obituary(l->journal, e->app, (unsigned)e->slot, 0);
 	else if (is_event(e, "outage", NULL))
@@ -136,13 +151,42 @@ add_words(struct loop *l, const struct journal_event *e, json_t *object)
 		json_put_text(object, "stack", p->report.stall.text);
 }
 
-static void
-add_event(struct hook *h, const struct journal_event *e)
+static json_t *
+describe_event(struct loop *l, const struct journal_event *e)
 {
 	json_t *object = journal_event_to_json(e);
+
+	add_origin(l, e->app, e->slot, e->text, object);
+	add_words(l, e, object);
+	return object;
+}
+
+/* A finding is not in the journal, so it has no "seq". Its text names the slot where that matters. */
+static json_t *
+describe_finding(const struct loop *l, const char *app, const json_t *finding)
+{
+	json_t *object = json_pack("{s:o, s:s, s:s, s:s, s:s, s:O*, s:s}", "time",
+	    json_wall_time(clock_wall_ms()), "event", "finding", "code", "finding", "level", "warn",
+	    "app", app, "slot", json_object_get(finding, "slot"), "kind", text_of(finding, "kind"));
+	struct str text = {0}, advice = {0};
+
+	secret_mask(text_of(finding, "text"), &text);
+	secret_mask(text_of(finding, "advice"), &advice);
+	json_put_text(object, "text", str_text(&text));
+	json_put_text(object, "advice", str_text(&advice));
+	str_addf(&text, "; %s", str_text(&advice));
+	add_origin(l, app, -1, str_text(&text), object);
+	str_free(&text);
+	str_free(&advice);
+	return object;
+}
+
+/* Takes over object, which may be NULL. */
+static void
+add_event(struct hook *h, json_t *object)
+{
 	struct str json = {0}, text = {0};
 
-	add_words(h->loop, e, object);
 	if (h->lost > 0 && h->lines.len == 0) {
 		json_put_count(object, "lost_before", h->lost);
 		h->lost = 0;
@@ -266,21 +310,50 @@ on_timer(uv_timer_t *timer)
 	recovery_touch(h->loop);
 }
 
+/* Takes over object, which may be NULL. */
+static void
+deliver(struct loop *l, const struct conf_hook *conf, json_t *object)
+{
+	struct hook *h = find_or_add(l, conf->name);
+
+	if (!h) {
+		json_decref(object);
+		return;
+	}
+	add_event(h, object);
+	plan(h);
+	recovery_touch(l);
+}
+
 void
 hooks_on_event(struct loop *l, const struct journal_event *e)
 {
-	for (size_t i = 0; l->conf && i < l->conf->hooks_len; i++) {
-		struct hook *h;
+	for (size_t i = 0; l->conf && i < l->conf->hooks_len; i++)
+		if (is_wanted(l->conf->hooks[i], e))
+			deliver(l, l->conf->hooks[i], describe_event(l, e));
+}
 
-		if (!is_wanted(l->conf->hooks[i], e))
-			continue;
-		h = find_or_add(l, l->conf->hooks[i]->name);
-		if (!h)
-			continue;
-		add_event(h, e);
-		plan(h);
-		recovery_touch(l);
-	}
+static bool
+wants_findings(const struct conf_hook *conf)
+{
+	return conf->on & 1U << HOOK_ON_FINDING;
+}
+
+bool
+hooks_want_findings(const struct loop *l)
+{
+	for (size_t i = 0; l->conf && i < l->conf->hooks_len; i++)
+		if (wants_findings(l->conf->hooks[i]))
+			return true;
+	return false;
+}
+
+void
+hooks_on_finding(struct loop *l, const char *app, const json_t *finding)
+{
+	for (size_t i = 0; l->conf && i < l->conf->hooks_len; i++)
+		if (wants_findings(l->conf->hooks[i]))
+			deliver(l, l->conf->hooks[i], describe_finding(l, app, finding));
 }
 
 /* --- snapshot --------------------------------------------------------------------------------- */

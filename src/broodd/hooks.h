@@ -14,6 +14,10 @@ struct journal_event;
 
 /* Gives the event to the hooks that want it. */
 void hooks_on_event(struct loop *l, const struct journal_event *e);
+/* Returns true if some hook has `on = finding`. */
+bool hooks_want_findings(const struct loop *l);
+/* Gives one of the app's findings (lib/client/findings.h) to those hooks. */
+void hooks_on_finding(struct loop *l, const char *app, const json_t *finding);
 /* Returns the queued events and the running programs for the snapshot, as a new reference. */
 json_t *hooks_save(const struct loop *l);
 /* Takes them over, with their pauses and timeouts. list may be NULL. is_child is as in tracked_load(). */

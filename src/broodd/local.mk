@@ -5,6 +5,8 @@ src_broodd_libmaster_a_SOURCES = \
 	src/broodd/configure.h \
 	src/broodd/filewatch.c \
 	src/broodd/filewatch.h \
+	src/broodd/findingwatch.c \
+	src/broodd/findingwatch.h \
 	src/broodd/hooks.c \
 	src/broodd/hooks.h \
 	src/broodd/httpd.c \

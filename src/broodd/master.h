@@ -23,6 +23,7 @@ struct master {
 	struct restore *restore; /* restore.c */
 	struct history *history; /* history.c */
 	struct hook *hooks; /* hooks.c */
+	struct findingwatch *findingwatch; /* findingwatch.c */
 	struct running_release *releases; /* releaserun.c: a list */
 	struct httpd *httpd; /* httpd.c */
 	struct recovery *recovery; /* recovery.c */

@@ -185,3 +185,54 @@ watches_files() {
 has_new_workers() {
 	[ "$(json_of '.apps[0]|.generation > 1 and .rollout == "none" and .leaving == 0' status)" = true ]
 }
+
+@test "a hook hears of a replacement for a limit, and of no other, with the instance and the host" {
+	hook_conf "max_lifetime = 1s
+[hook:tell]
+on = replaced
+pause = 0
+command = sh -c 'cat >> $T/told'"
+	start_master
+	ctl reload web
+	retry_until 20 test -s "$T/told"
+	instance=$(json_of .name status)
+	stop_master
+	json_holds -s --arg instance "$instance" --arg host "$(uname -n)" 'all(.event == "worker_exit" and
+		.cause == "limit" and .instance == $instance and .host == $host and
+		(.line | startswith("web.0: ") and contains("max_lifetime") and endswith(" [\($instance) on \($host)]")))' \
+		< "$T/told"
+}
+
+# fails APP: its worker reports ten 5xx responses
+fails() {
+	touch "$T/$1.fails"
+}
+
+@test "a hook hears of each finding once, also after an upgrade, and only if it asks for findings" {
+	cat > "$T/worker" <<- 'END'
+		until [ -e "$BROOD_APP.fails" ]; do sleep 0.1; done
+		echo '{"brood":"beat","requests":10,"errors":10}' >&"$BROOD_CHANNEL_FD"
+		exec sleep 1000
+	END
+	write_conf <<- END
+		$(printf "[app:%s]\ncommand = bash worker\ndirectory = $T\nlisten = none\nready = delay:10ms\n" web api)
+		[hook:tell]
+		on = finding
+		pause = 0
+		command = sh -c 'cat >> $T/told'
+		[hook:other]
+		on = warning
+		command = sh -c 'cat >> $T/other'
+	END
+	start_master
+	fails web
+	retry_until 30 told 1
+	json_holds '.event == "finding" and .kind == "http_errors" and .app == "web" and .instance and .host and
+		(.line | startswith("web: 10 of 10 recent responses were 5xx; see `brood logs web"))' < "$T/told"
+	ctl upgrade
+	fails api
+	retry_until 30 grep -q '"app":"api"' "$T/told"
+	told 2
+	stop_master
+	run ! grep -s http_errors "$T/other"
+}
