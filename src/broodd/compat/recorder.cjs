@@ -107,8 +107,16 @@ function summarize({total, rows}) {
 		app_functions: top(notable.filter(isAppCode), 'total')};
 }
 
-/* -- Kinds of recording. Each one begins it, and returns a function that ends it, passes the content of the file
- * to write(), and returns the summary. */
+/* -- Kinds of recording. Each one begins it, and gives undo() whatever has to be done when it is over. It returns a
+ * function that ends the recording, passes the content of the file to write(), and returns the summary. */
+
+function connect(undo) {
+	const session = new (require('inspector').Session)();
+
+	session.connect();
+	undo(() => session.disconnect());
+	return session;
+}
 
 /* The methods that are used here all answer before post() returns. */
 function call(session, method, params) {
@@ -126,8 +134,8 @@ function collectGarbage(session) {
 	call(session, 'HeapProfiler.stopSampling');
 }
 
-function recordCpu(connect) {
-	const session = connect();
+function recordCpu(undo) {
+	const session = connect(undo);
 
 	/* V8 blames the caller of a loop that was optimized while it ran. A full collection drops that code. */
 	collectGarbage(session);
@@ -157,8 +165,8 @@ function measureLiveMemory(session) {
 }
 
 /* Stopping collects garbage, so the profile has only the objects that have survived. */
-function recordHeap(connect) {
-	const session = connect();
+function recordHeap(undo) {
+	const session = connect(undo);
 
 	collectGarbage(session);
 	const before = measureLiveMemory(session);
@@ -173,10 +181,31 @@ function recordHeap(connect) {
 	};
 }
 
+/* Often only a server's handler refers to the app's data, so draining would let the leak be collected before the
+ * snapshot. This keeps such roots alive until the returned function is called. */
+function pinRoots() {
+	const {prototype} = require('net').Server;
+	const original = prototype.close;
+	const pinned = process._getActiveHandles();
+
+	/* A server that gets its connections from the master has no handle. */
+	function close(...args) {
+		pinned.push(this);
+		return original.apply(this, args);
+	}
+	prototype.close = close;
+	return () => {
+		pinned.length = 0;
+		if (prototype.close === close)
+			prototype.close = original;
+	};
+}
+
 /* The inspector takes a snapshot in a later turn since Node.js 26, which an exiting process does not have. This
  * stream produces all its data in the first read(), and would buffer it if push() were left alone. */
-function recordSnapshot() {
-	return (write) => {
+function recordSnapshot(undo) {
+	undo(pinRoots());
+	return function takeHeapSnapshot(write) {
 		const stream = require('v8').getHeapSnapshot();
 		let failure = null;
 		let isComplete = false;
@@ -226,9 +255,8 @@ class Connection {
 		this.fd = fd;
 		this.maySnapshot = maySnapshot;
 		this.socket = new (require('net').Socket)({fd, readable: true, writable: true});
-		this.session = null;
+		this.cleanups = [];
 		this.stop = null;		/* ends the recording, while there is one */
-		this.ownsRecorder = false;
 		this.blocks = false;		/* writes cannot be left to the event loop */
 		this.unread = '';
 		this.onExit = () => {
@@ -279,20 +307,15 @@ class Connection {
 		}
 	}
 
-	connectInspector() {
-		this.session = new (require('inspector').Session)();
-		this.session.connect();
-		return this.session;
-	}
-
 	start(kind) {
 		if (!recorders.has(kind) || (kind === 'snapshot' && !this.maySnapshot))
 			throw new Error('this connection does not allow that kind of recording');
 		if (isBusy)
 			throw new Error('another recording is under way');
-		isBusy = this.ownsRecorder = true;
+		isBusy = true;
+		this.cleanups.push(() => (isBusy = false));
 		this.send('starting');
-		this.stop = recorders.get(kind)(() => this.connectInspector());
+		this.stop = recorders.get(kind)((f) => this.cleanups.push(f));
 		process.prependListener('exit', this.onExit);
 		/* A snapshot is too large to buffer. And the process has to outlive its last server for it. */
 		if (kind === 'snapshot') {
@@ -317,10 +340,8 @@ class Connection {
 
 	release() {
 		process.off('exit', this.onExit);
-		this.session?.disconnect();
-		isBusy = isBusy && !this.ownsRecorder;
-		this.session = this.stop = null;
-		this.ownsRecorder = false;
+		this.stop = null;
+		this.cleanups.splice(0).forEach((f) => f());
 	}
 
 	/* A drained worker would exit now, before the app's handler for the stop signal has run. */
