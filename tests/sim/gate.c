@@ -39,6 +39,8 @@ on_sample(struct sim *s, const struct action *a)
 	ev.sampled.run_us = busy_us / p->slowdown;
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
 	ev.sampled.is_connected = a->worker % 3 != 0;
+	ev.sampled.ignores_offer = w && w->startup.wait == WAIT_OFFER && p->listens &&
+	                           p->launch->manner == MANNER_BINDS && a->worker % 2 == 0;
 	ev.sampled.is_listening = w && ownport_is_possible(w) && a->worker % 4 != 0;
 	/* The cap counts only the CPU time that the process has had, unless its priority is low. */
 	used_us = p->launch->conf.nice > 0 ? busy_us : ev.sampled.run_us;

@@ -179,6 +179,28 @@ START_TEST(process_that_only_has_the_socket_does_not_wait_for_connections)
 }
 END_TEST
 
+static void
+by_poll_for_it_alone(void)
+{
+	(void)poll(&(struct pollfd){.fd = listening, .events = POLLIN}, 1, -1);
+}
+
+START_TEST(only_a_wait_for_nothing_else_is_exclusive)
+{
+	static void (*const ways[])(void) = {
+	    by_accept, by_poll_for_it_alone, by_epoll, by_poll, by_select, by_accept_in_a_child};
+	int r = 0;
+
+	start(ways[_i]);
+	for (int ms = 0; ms < 20000 && r == 0; ms++) {
+		r = eventloop_awaits(child, inode);
+		(void)poll(NULL, 0, 1);
+	}
+	ck_assert_int_eq(r, EVENTLOOP_WAITS);
+	ck_assert_int_eq(eventloop_awaits_only(child, inode), _i < 2);
+}
+END_TEST
+
 START_TEST(process_that_is_gone_is_an_error)
 {
 	ck_assert_int_lt(eventloop_awaits(INT32_MAX, inode), 0);
@@ -194,6 +216,7 @@ add_tests(TCase *t)
 	tcase_add_loop_test(t, process_that_waits_for_connections_is_known, 0, 5);
 	tcase_add_test(t, edge_triggered_socket_is_only_registered);
 	tcase_add_test(t, process_that_only_has_the_socket_does_not_wait_for_connections);
+	tcase_add_loop_test(t, only_a_wait_for_nothing_else_is_exclusive, 0, 6);
 	tcase_add_test(t, process_that_is_gone_is_an_error);
 }
 

@@ -12,6 +12,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/cmdline/filesystem.h"
 #include "lib/cmdline/known.h"
@@ -155,4 +156,21 @@ offer_is_ignored(struct loop *l, const struct worker *w)
 	if (fd >= 0)
 		fd_close(&fd);
 	return p->has_seen_queue;
+}
+
+bool
+offer_is_passed_over(struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct proc *p = procs_find(l, w->id);
+
+	for (const struct lease *x = p ? p->leases : NULL; x; x = x->next) {
+		struct stat st;
+
+		if (x->listener != la->offer && x->listener->kind == LISTEN_TCP &&
+		    fstat(listener_fd(x->listener, worker_home(w), w->seat), &st) == 0 &&
+		    eventloop_awaits_only(w->pid, st.st_ino))
+			return true;
+	}
+	return false;
 }

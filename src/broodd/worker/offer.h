@@ -28,4 +28,8 @@ void offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *a
  * connection is still in its queue. The first call makes that connection. */
 bool offer_is_ignored(struct loop *l, const struct worker *w);
 
+/* Returns true if the worker's main process does nothing but wait for clients at a socket that it has bound itself.
+ * It has then finished starting, without the offered socket. */
+bool offer_is_passed_over(struct loop *l, const struct worker *w);
+
 #endif

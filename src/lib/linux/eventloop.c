@@ -30,6 +30,7 @@ struct look {
 	int numbers[SOCKET_MAX];
 	size_t numbers_len;
 	bool accepts; /* also look for accept(), and recv() for datagrams */
+	bool is_exclusive; /* a wait for other descriptors too does not count */
 	bool found;
 	bool is_registered; /* in an epoll set, edge-triggered */
 };
@@ -62,7 +63,7 @@ look_at_descriptors(struct look *x)
 
 	for (unsigned n = 0; n < FDS_MAX && !x->found && (fd = procfs_next_entry(&fds)) >= 0; n++) {
 		(void)procfs_fd_link(&fds, fd, link);
-		if (strcmp(link, "anon_inode:[eventpoll]") == 0)
+		if (strcmp(link, "anon_inode:[eventpoll]") == 0 && !x->is_exclusive)
 			look_into_set(x, fd);
 		else if (procfs_socket_inode(link) == x->inode && x->numbers_len < SOCKET_MAX)
 			x->numbers[x->numbers_len++] = fd;
@@ -77,6 +78,8 @@ look_at_poll(struct look *x, unsigned long long at, unsigned long long n)
 	struct pollfd fds[FDS_MAX];
 	size_t len = n < FDS_MAX ? (size_t)n : FDS_MAX;
 
+	if (x->is_exclusive && n > 1)
+		return;
 	if (borrow_memory(x->pid, at, fds, len * sizeof(*fds)) != (ssize_t)(len * sizeof(*fds)))
 		return;
 	for (size_t i = 0; i < len; i++)
@@ -90,7 +93,7 @@ look_at_select(struct look *x, unsigned long long at)
 	fd_set set;
 
 	FD_ZERO(&set);
-	if (at == 0 || borrow_memory(x->pid, at, &set, sizeof(set) / 8) < 0)
+	if (x->is_exclusive || at == 0 || borrow_memory(x->pid, at, &set, sizeof(set) / 8) < 0)
 		return;
 	for (size_t k = 0; k < x->numbers_len; k++)
 		x->found |= x->numbers[k] < FD_SETSIZE / 8 && FD_ISSET(x->numbers[k], &set);
@@ -161,6 +164,18 @@ eventloop_has(pid_t pid, ino_t inode)
 	if (r == 0 && !x.found && x.numbers_len > 0)
 		look_at_call(&x, "syscall");
 	return r < 0 ? r : x.found || x.is_registered;
+}
+
+bool
+eventloop_awaits_only(pid_t pid, ino_t inode)
+{
+	struct look x = {.pid = pid, .inode = inode, .accepts = true, .is_exclusive = true};
+	struct procfs_stat st;
+
+	if (procfs_stat(pid, &st) < 0 || st.threads != 1 || look_at_descriptors(&x) < 0)
+		return false;
+	look_at_call(&x, "syscall");
+	return x.found;
 }
 
 static int

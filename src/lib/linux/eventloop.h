@@ -5,6 +5,7 @@
 #ifndef BROOD_SYS_EVENTLOOP_H
 #define BROOD_SYS_EVENTLOOP_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 /* Returns 1 if process pid has the socket with that inode in an epoll set, or its main thread waits for it
@@ -19,5 +20,9 @@ enum { EVENTLOOP_REGISTERED = 1, EVENTLOOP_WAITS = 2 };
  * moment, in any thread: in an event loop, in accept() or in recv(). Otherwise returns EVENTLOOP_REGISTERED or 0, or a
  * negative errno if pid can't be looked at. */
 int eventloop_awaits(pid_t pid, ino_t inode);
+
+/* Returns true if only a client of that socket or a timeout can wake the process: it has one thread, which is waiting
+ * in accept(), or in a poll() for no other descriptor. */
+bool eventloop_awaits_only(pid_t pid, ino_t inode);
 
 #endif
