@@ -6,6 +6,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "broodd/core/life/testplan.h"
+
 void
 note_jobs(struct sim *s, const struct event *ev)
 {
@@ -125,6 +127,16 @@ has_served(struct sim *s, const struct worker *w)
 	return w->ready_us != 0 && s->accepted_at[app_index(s, w->app->name)] >= w->ready_us;
 }
 
+/* A ready job that exits this early would not have outlasted the proof of a reload. */
+static bool
+is_short_batch(const struct sim *s, const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	return w->app->kind == KIND_JOB && conf->restart == RESTART_ALWAYS &&
+	       s->now < w->spawned_us + testplan_startup_ms(conf) * MS;
+}
+
 /* A death within min_uptime, which waits like one before ready. */
 static bool
 dies_early(struct sim *s, const struct worker *w, const struct event *ev)
@@ -149,7 +161,7 @@ note_death(struct sim *s, const struct event *ev)
 		    w->slot->current != w || w->slot->next || /* which takes its place at once */
 		    w->app->rollout.state != ROLLOUT_NONE || !(watch = watch_of(s, w)))
 			return;
-		if (w->ready_us == 0 && ev->exited.end.code == 0 &&
+		if ((w->ready_us == 0 || is_short_batch(s, w)) && ev->exited.end.code == 0 &&
 		    p->launch->conf.clean_exit_after_ms > 0 &&
 		    s->now >= w->spawned_us + p->launch->conf.clean_exit_after_ms * MS) {
 			watch->deaths_len = 0;

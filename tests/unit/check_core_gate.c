@@ -124,6 +124,48 @@ START_TEST(a_busy_job_with_a_low_priority_is_ready_by_the_clock)
 }
 END_TEST
 
+/* Returns how long the worker has to be idle before it is ready. */
+static uint64_t
+idle_until_ready(worker_id id)
+{
+	uint64_t began = now;
+
+	spawned(id);
+	while (worker(id)->state == WORKER_STARTING)
+		to_next_deadline();
+	return now - began;
+}
+
+static void
+configure_with_startsecs(enum conf_restart restart)
+{
+	conf.restart = restart;
+	conf.clean_exit_after_ms = conf.proof_ms = conf.min_uptime_ms = 1000;
+	conf.may_be_server = true;
+	configure_as(target(INTERCEPTED, 0), 0, 0);
+}
+
+START_TEST(a_first_start_needs_only_startsecs)
+{
+	configure_with_startsecs(RESTART_ON_FAILURE);
+	ck_assert_uint_eq(idle_until_ready(1), SEC);
+}
+END_TEST
+
+START_TEST(a_short_batch_restarts_at_once_and_brings_the_long_wait_back)
+{
+	configure_with_startsecs(RESTART_ALWAYS);
+	ck_assert_uint_eq(idle_until_ready(1), 2500 * MS);
+	later(10 * SEC);
+	exited(1, 0, 0);
+	ck_assert_uint_eq(idle_until_ready(2), SEC);
+	later(200 * MS);
+	exited(2, 0, 0);
+	ck_assert_ptr_nonnull(find(ACTION_SPAWN));
+	ck_assert_uint_eq(idle_until_ready(3), CORE_SHOW_MS * MS);
+}
+END_TEST
+
 START_TEST(waiting_for_a_cpu_does_not_count_toward_ready_timeout)
 {
 	uint64_t lasted;
@@ -635,6 +677,8 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(
 	    tc, the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it, 0, 2);
 	tcase_add_test(tc, a_busy_job_with_a_low_priority_is_ready_by_the_clock);
+	tcase_add_test(tc, a_first_start_needs_only_startsecs);
+	tcase_add_test(tc, a_short_batch_restarts_at_once_and_brings_the_long_wait_back);
 	tcase_add_test(tc, waiting_for_a_cpu_does_not_count_toward_ready_timeout);
 	tcase_add_test(tc, a_report_is_still_required_after_a_failed_reload_and_a_crash);
 	tcase_add_loop_test(
