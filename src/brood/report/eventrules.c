@@ -122,6 +122,7 @@ static const struct event_rule rules[] = {
 
     {"probe_again", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
     {"rolling_back", .role = ROLE_WORKER_STEP, .reword = word_replacement},
+    {"start_waiting", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
     {"worker_draining", .role = ROLE_WORKER_STEP, .is_ambiguous = true},
     {"worker_exit", .role = ROLE_WORKER_STEP, .is_failure = true, .is_timed = true,
         .is_ambiguous = true, .reword = word_exit},

@@ -29,6 +29,7 @@
  * port is ready after one second, so its start ends without that line. */
 #define PATIENCE_US 1500000
 #define LONG_WAIT_US 10000000 /* the same in a log that shows outcomes only */
+#define REASON_WAIT_US 3000000 /* the same in such a log, if the master has given a reason */
 #define IDLE_POLL_MS 250
 #define PORT_WAIT_US 4000000 /* a start that took longer has waited for a port */
 #define HELD_MAX 16
@@ -325,6 +326,7 @@ flush_plan(struct progress *p, const char *release)
 static void
 note_awaited(struct progress *p, const char *who, const json_t *event, bool is_step)
 {
+	static const char *const reasons[] = {"probe_again", "start_waiting", NULL};
 	const char *name = text_of(event, "event");
 	json_int_t pid = number_of(event, "pid");
 	bool ends = strcmp(name, "worker_draining") == 0 || strcmp(name, "worker_stopping") == 0;
@@ -334,7 +336,7 @@ note_awaited(struct progress *p, const char *who, const json_t *event, bool is_s
 		return;
 	while (i < p->awaited_len && p->awaited[i].pid != pid)
 		i++;
-	if (i < p->awaited_len && strcmp(name, "probe_again") == 0)
+	if (i < p->awaited_len && word_is(name, reasons))
 		(void)snprintf(
 		    p->awaited[i].reason, sizeof(p->awaited[i].reason), "%s", text_of(event, "text"));
 	/* Old workers may stand by until the last new one is ready, which is not a slow drain. */
@@ -366,10 +368,21 @@ is_named(const struct progress *p, size_t i)
 	return false;
 }
 
+/* Returns the first worker for which the master has said why it is not ready, or NULL. */
+static const struct awaited *
+find_explained(const struct progress *p)
+{
+	for (size_t i = 0; i < p->awaited_len; i++)
+		if (*p->awaited[i].reason)
+			return &p->awaited[i];
+	return NULL;
+}
+
 /* Steps come first, and then workers that start: a reload does not wait for the end of those that they replace. */
 static void
 add_awaited(struct str *out, const struct progress *p)
 {
+	const struct awaited *explained = find_explained(p);
 	size_t n = 0;
 	bool ends = true, is_step = false, is_long = false;
 
@@ -402,8 +415,8 @@ add_awaited(struct str *out, const struct progress *p)
 	if (ends && is_long)
 		str_add(out, "; --no-wait skips this wait; if the program can drain itself, set its "
 		             "stop_signal with drain = self");
-	if (*p->awaited[0].reason && !p->cli->term.live)
-		str_addf(out, "; %s is %s", p->awaited[0].who, p->awaited[0].reason);
+	if (explained && !p->cli->term.live)
+		str_addf(out, "; %s is %s", explained->who, explained->reason);
 }
 
 static void
@@ -426,10 +439,13 @@ int
 progress_idle(void *arg)
 {
 	struct progress *p = arg;
+	uint64_t patience_us = PATIENCE_US;
 
 	if (!p || p->cli->json || p->step_speaks)
 		return -1;
-	if (clock_now_us() >= p->heard_us + (p->is_log ? LONG_WAIT_US : PATIENCE_US))
+	if (p->is_log)
+		patience_us = find_explained(p) ? REASON_WAIT_US : LONG_WAIT_US;
+	if (clock_now_us() >= p->heard_us + patience_us)
 		show_wait(p);
 	return IDLE_POLL_MS;
 }

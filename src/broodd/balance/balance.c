@@ -8,6 +8,7 @@
 #include "broodd/balance/draining.h"
 #include "broodd/probe/probe.h"
 #include "broodd/probe/shared.h"
+#include "broodd/probe/waithint.h"
 #include "broodd/balance/queues.h"
 #include "broodd/balance/rescue.h"
 #include "broodd/balance/steering.h"
@@ -68,6 +69,7 @@ balance_done(struct loop *l)
 	activity_done(l);
 	rescue_done(l);
 	queues_done(l);
+	waithint_done(l);
 }
 
 void

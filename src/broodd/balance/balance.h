@@ -6,6 +6,8 @@
 #ifndef BROOD_BALANCE_BALANCE_H
 #define BROOD_BALANCE_BALANCE_H
 
+#include <uv.h>
+
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/dispatch/reclaim.h"
 #include "broodd/loop/balancer.h"
@@ -22,6 +24,7 @@ struct balance {
 	uint64_t next_freeze_us; /* migrate.c: no serving worker is frozen before then */
 	struct freeze paused; /* probe/pause.c: other workers, during a test connection */
 	uint64_t next_pause_us; /* probe/shared.c pauses none before then */
+	uv_timer_t wait_timer; /* probe/waithint.c; its data is NULL until it is needed */
 };
 
 /* What this folder keeps of one worker, from the start of its process to the end. proc->balance
@@ -34,6 +37,7 @@ struct balance_worker {
 	struct probe *probe; /* probe.c: NULL unless the core probes it */
 	struct probe *check; /* the same, for a health check */
 	struct shared_test *shared_test; /* probe/shared.c: NULL unless it is being tested */
+	const char *told_wait; /* probe/waithint.c: the last reason that it has logged, or NULL */
 	struct taker taker; /* dispatch.c */
 	bool takes; /* it has asked for a connection before */
 	struct unread unread; /* reclaim.c */

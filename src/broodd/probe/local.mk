@@ -15,4 +15,6 @@ src_broodd_balance_libbalance_a_SOURCES += \
 	src/broodd/probe/response.c \
 	src/broodd/probe/response.h \
 	src/broodd/probe/shared.c \
-	src/broodd/probe/shared.h
+	src/broodd/probe/shared.h \
+	src/broodd/probe/waithint.c \
+	src/broodd/probe/waithint.h
