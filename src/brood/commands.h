@@ -72,6 +72,9 @@ int cmd_flush(const struct cli *cli, struct target *t);
 int cmd_reopen(const struct cli *cli, struct target *t);
 int cmd_upgrade(const struct cli *cli, struct target *t);
 
+/* releasesverb.c */
+int cmd_releases(const struct cli *cli, struct target *t);
+
 /* logsverb.c */
 int cmd_logs(const struct cli *cli, struct target *t);
 

@@ -24,7 +24,7 @@ static const struct group {
 } groups[] = {
     {"Start and stop", {"start", "run", "stop", "restart", "delete", "enable"},
         {"disable", "shutdown", "run-now", "exec", "attach"}},
-    {"Deploy", {"deploy", "reload", "rollback", "history", "scale"}, {"apply", "drain", "resume", "upgrade"}},
+    {"Deploy", {"deploy", "reload", "rollback", "history", "scale"}, {"releases", "apply", "drain", "resume", "upgrade"}},
     {"Inspect", {"ls", "status", "logs", "why", "describe", "top"},
         {"events", "metrics", "probe", "pid", "env"}},
     {"Configure", {NULL}, {"check", "config", "import", "doctor"}},

@@ -175,6 +175,11 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 			return cli_fail(
 			    cli, -1, "--canary must be a number of workers, not \"%s\"", value);
 		return 0;
+	case FLAG_TO:
+		if (units_parse_uint(value, INT32_MAX, &cli->release) < 0 || cli->release == 0)
+			return cli_fail(
+			    cli, -1, "--to must be a number from `brood releases`, not \"%s\"", value);
+		return 0;
 	case FLAG_HOLD:
 		if (units_parse_duration_ms(value, &cli->hold_ms) < 0 || cli->hold_ms == 0)
 			return cli_fail(cli, -1,

@@ -51,6 +51,11 @@ tests_fuzz_fuzz_lasterror_SOURCES = tests/fuzz/fuzz_lasterror.c $(fuzz_driver)
 tests_fuzz_fuzz_lasterror_LDADD = $(CLI_LIBS)
 tests_fuzz_fuzz_lasterror_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_catalog
+tests_fuzz_fuzz_catalog_SOURCES = tests/fuzz/fuzz_catalog.c $(fuzz_driver)
+tests_fuzz_fuzz_catalog_LDADD = $(CLI_LIBS)
+tests_fuzz_fuzz_catalog_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_when
 tests_fuzz_fuzz_when_SOURCES = tests/fuzz/fuzz_when.c $(fuzz_driver)
 tests_fuzz_fuzz_when_LDADD = $(CLIENT_LIBS)

@@ -53,6 +53,7 @@ struct cli {
 	bool json, no_wait, update_env, follow, help, names, force, dry_run, watch, sandbox, no_offer;
 	bool secrets;
 	uint64_t canary, hold_ms; /* 0 = not given */
+	uint64_t release; /* --to; 0 = not given */
 	const char *health; /* path of an HTTP health check */
 	const char *schedule; /* times, as the key has them */
 	bool all; /* --all: every saved instance */
@@ -65,6 +66,7 @@ struct cli {
 	bool only_starts_job; /* run-now returns once the job is under way */
 	bool stop_first; /* a restart rather than a reload; see `deploy` in brood-protocol(7) */
 	const struct fileapps_input *pm2;
+	bool undoes; /* the deploy goes back to a built release; see `deploy` in brood-protocol(7) */
 	/* arguments after the verb */
 	char **args;
 	size_t args_len;

@@ -53,6 +53,7 @@ enum flag_id {
 	FLAG_NO_OFFER,
 	FLAG_CANARY,
 	FLAG_HOLD,
+	FLAG_TO,
 	FLAG_ALL,
 	FLAG_ALL_USERS,
 	FLAG_SINCE,
@@ -135,6 +136,9 @@ struct verb {
 	const char *help; /* one line */
 	const char *details; /* for `brood help VERB`, which wraps it; or NULL */
 	int (*run)(const struct cli *cli, struct target *t);
+	/* Is called before run(), and may change the target; may be NULL. Returns true, with the exit code,
+	 * if it has done the whole command. */
+	bool (*divert)(const struct cli *cli, struct target *t, int *ret_code);
 	/* Is called first if several apps are named, with those of target_list_names(); may be NULL.
 	 * Returns true, with the exit code, if nothing is left for run() to do. */
 	bool (*run_several)(const struct cli *cli, const json_t *names, int *ret_code);

@@ -366,6 +366,8 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 		(void)json_object_set_new(ch->params, "dry_run", json_true());
 	if (cli->stop_first && strcmp(ch->method, "deploy") == 0)
 		(void)json_object_set_new(ch->params, "stop_first", json_true());
+	if (cli->undoes)
+		(void)json_object_set_new(ch->params, "undo", json_true());
 	if (t->together)
 		(void)json_object_set_new(ch->params, "apps", json_deep_copy(t->together));
 	if (cli->canary > 0)

@@ -95,12 +95,22 @@ project_is_other_release(const char *file, const char *other)
 {
 	char *a = directory_of(file), *b = directory_of(other);
 	bool is_other = a && b && strcmp(path_base(file), path_base(other)) == 0 &&
-	                project_has_both(a, b) && project_is_same(a, b) &&
-	                !project_is_same_file(a, b);
+	                (project_has_both(a, b) || project_is_built(a) || project_is_built(b)) &&
+	                project_is_same(a, b) && !project_is_same_file(a, b);
 
 	mem_free(a);
 	mem_free(b);
 	return is_other;
+}
+
+static bool
+is_in_built_release(const char *file)
+{
+	char *directory = directory_of(file);
+	bool is_built = directory && project_is_built(directory);
+
+	mem_free(directory);
+	return is_built;
 }
 
 bool
@@ -289,8 +299,12 @@ fit_of(const struct project *p, const char *name, const char *other, const struc
 
 	if (project_is_same_file(p->file, other))
 		return FIT_FILE;
-	if (!other || !project_is_other_release(p->file, other) ||
-	    (own_name && strcmp(own_name, name) != 0))
+	if (!other || !project_is_other_release(p->file, other))
+		return FIT_NONE;
+	/* brood has chosen that path itself. */
+	if (is_in_built_release(p->file) || is_in_built_release(other))
+		return FIT_RELEASE;
+	if (own_name && strcmp(own_name, name) != 0)
 		return FIT_NONE;
 	for (size_t i = 0; i < apps->len && !shares_app; i++)
 		shares_app = has_app(p, apps->items[i]);
@@ -603,7 +617,9 @@ project_list_programs(
 static void
 add_in_release_of(struct str *out, const char *path, const char *other)
 {
-	if (project_has_both(path, other)) {
+	if (project_is_built(path) || project_is_built(other)) {
+		path = other;
+	} else if (project_has_both(path, other)) {
 		str_add_n(out, other, project_split(other, PROJECT_AS_NAMED).release_len);
 		path = project_split(path, PROJECT_AS_NAMED).remainder;
 	}

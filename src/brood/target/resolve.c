@@ -697,6 +697,16 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 }
 
 int
+target_handle(const struct cli *cli, struct target *t)
+{
+	int code;
+
+	if (cli->verb->divert && cli->verb->divert(cli, t, &code))
+		return code;
+	return cli->verb->run(cli, t);
+}
+
+int
 target_run(const struct cli *parsed, const json_t *names, size_t first, size_t len)
 {
 	struct target *targets = calloc(len, sizeof(*targets));
@@ -711,7 +721,7 @@ target_run(const struct cli *parsed, const json_t *names, size_t first, size_t l
 		r = target_resolve(&cli, json_array_get(names, first + i), &targets[i], &f);
 		targets[i].next = i + 1 < len ? &targets[i + 1] : NULL;
 	}
-	code = r < 0 ? cli_fail_with(&cli, &f) : cli.verb->run(&cli, targets);
+	code = r < 0 ? cli_fail_with(&cli, &f) : target_handle(&cli, targets);
 	for (size_t i = 0; i < len; i++)
 		target_done(&targets[i]);
 	free(targets);

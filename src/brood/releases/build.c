@@ -1,0 +1,253 @@
+/*
+ * build: works in the release's final directory, because a virtualenv cannot be moved.
+ */
+#include "brood/releases/build.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "brood/cli/cli.h"
+#include "brood/releases/built.h"
+#include "brood/releases/git.h"
+#include "brood/releases/shared.h"
+#include "brood/releases/sources.h"
+#include "brood/releases/tree.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/conf/conf.h"
+#include "lib/linux/pidfd.h"
+#include "lib/linux/proc.h"
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+
+#define CHECK_MS      100 /* for signals and --timeout */
+#define STOP_GRACE_US 3000000
+#define PROCESSES_MAX 1024
+#define FULL_BYTES    (UINT64_C(64) << 20) /* with less space than this, a failed build is not kept */
+
+/* Returns 0 or a negative errno. */
+static int
+create_file(int directory, const char *name, const char *text)
+{
+	int fd = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+	int r = fd < 0 || fchmod(fd, 0644) < 0 ? -errno : fd_write_all(fd, text, strlen(text));
+
+	fd_close(&fd);
+	return r;
+}
+
+static int
+copy_sources(const struct built *b, struct catalog_entry *entry, int directory, struct failure *f)
+{
+	const struct store_path path = store_release_path(&b->store, entry->number);
+	char revision[CATALOG_COMMIT_SIZE + 1];
+	struct sources_digest digest = {0};
+	struct sources sources;
+	int r = sources_list(b->store.clone, &b->conf->releases, &sources, f);
+
+	if (r == 0)
+		r = sources_read(&sources, path.text, &digest, f);
+	if (r == 0)
+		r = sources_stamp(&sources, &entry->stamp, f);
+	words_free(&sources.paths);
+	if (r < 0)
+		return r;
+	/* A `git pull` in the middle would make a mixture of two commits. */
+	if (entry->stamp != digest.stamp)
+		return failure_set(f, CLI_BUSY,
+		    "tracked files changed while they were being copied; if an app writes to one, list "
+		    "it under `shared`");
+	entry->content = digest.content;
+	(void)snprintf(revision, sizeof(revision), "%s\n", entry->commit);
+	r = *entry->commit ? create_file(directory, "REVISION", revision) : 0;
+	return r < 0 && r != -EEXIST ? store_fail(f, "write REVISION in", path.text, r) : 0;
+}
+
+/* --- the command ---------------------------------------------------------------------------- */
+
+static _Noreturn void
+become_shell(const struct built *b, const char *directory, const char *command)
+{
+	int null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+	interrupt_done();
+	git_drop_variables();
+	if (null_fd >= 0 && dup2(null_fd, STDIN_FILENO) >= 0 && chdir(directory) == 0 &&
+	    setenv("PWD", directory, 1) == 0 &&
+	    (!b->cli->json || dup2(STDERR_FILENO, STDOUT_FILENO) >= 0))
+		(void)execl("/bin/sh", "sh", "-c", command, (char *)NULL);
+	(void)dprintf(STDERR_FILENO, "brood: cannot run /bin/sh: %s\n", strerror(errno));
+	_exit(CLI_SYSTEM);
+}
+
+/* The build stays in the caller's process group, so that it can ask for a passphrase on the terminal. */
+static void
+signal_build(pid_t shell, int sig)
+{
+	pid_t pids[PROCESSES_MAX];
+	int n = proc_descendants(shell, pids, PROCESSES_MAX);
+
+	(void)kill(shell, sig);
+	for (int i = 0; i < n; i++)
+		(void)kill(pids[i], sig);
+}
+
+static int
+await_shell(const struct built *b, pid_t pid, struct failure *f)
+{
+	struct pollfd p = {.fd = pidfd_open_process(pid), .events = POLLIN};
+	uint64_t deadline_us = cli_deadline_us(b->cli, 0), kill_us = 0;
+	char name[16];
+	int status = 0;
+	pid_t ended;
+
+	while ((ended = waitpid(pid, &status, WNOHANG)) == 0) {
+		if (!kill_us &&
+		    (interrupt_pending() || (deadline_us && clock_now_us() >= deadline_us))) {
+			signal_build(pid, SIGTERM);
+			kill_us = clock_now_us() + STOP_GRACE_US;
+		} else if (kill_us && clock_now_us() >= kill_us) {
+			signal_build(pid, SIGKILL);
+		}
+		(void)poll(&p, 1, CHECK_MS);
+	}
+	fd_close(&p.fd);
+	if (ended < 0)
+		return store_fail(f, "wait for", "the build", -errno);
+	if (interrupt_pending())
+		return failure_set(f, CLI_FAILED, "the build was interrupted");
+	if (kill_us)
+		return failure_set(f, CLI_TIMEOUT, "the build timed out, and was stopped");
+	if (WIFSIGNALED(status))
+		return failure_set(f, CLI_FAILED, "the build was killed by SIG%s",
+		    signal_to_string(WTERMSIG(status), name));
+	if (WEXITSTATUS(status) != 0)
+		return failure_set(
+		    f, CLI_FAILED, "the build exited with code %d", WEXITSTATUS(status));
+	return 0;
+}
+
+static int
+run_command(const struct built *b, const char *directory, const char *command, struct failure *f)
+{
+	pid_t pid;
+
+	built_report(b, "$ %s", command);
+	pid = fork();
+	if (pid == 0)
+		become_shell(b, directory, command);
+	return pid < 0 ? store_fail(f, "start", "the build", -errno) : await_shell(b, pid, f);
+}
+
+/* A .git file lets the build run `git describe`. It must not stay, because the clone's HEAD moves on. */
+static int
+run_commands(const struct built *b, unsigned number, int directory, struct failure *f)
+{
+	const struct store_path path = store_release_path(&b->store, number);
+	const struct words *commands = &b->conf->releases.build;
+	struct str link = {0};
+	int r;
+
+	if (commands->len == 0)
+		return 0;
+	r = git_add_link_text(b->store.clone, &link, f);
+	if (r == 0 && (r = create_file(directory, ".git", str_text(&link))) < 0)
+		r = store_fail(f, "write .git in", path.text, r);
+	for (size_t i = 0; r == 0 && i < commands->len; i++)
+		r = run_command(b, path.text, commands->items[i], f);
+	(void)unlinkat(directory, ".git", 0);
+	str_free(&link);
+	return r;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+static int
+check_links(const struct built *b, unsigned number, struct failure *f)
+{
+	const char *path = shared_find_unlinked(&b->store, &b->conf->releases, number);
+
+	if (!path)
+		return 0;
+	(void)failure_set(f, CLI_FAILED, "the build removed the link to the shared %s", path);
+	str_add(&f->hint, "keep shared paths out of the directories that the build recreates");
+	return -1;
+}
+
+static int
+fill_release(const struct built *b, struct catalog_entry *entry, struct failure *f)
+{
+	const struct store *s = &b->store;
+	const struct store_path path = store_release_path(s, entry->number);
+	int directory, r = 0;
+
+	if (store_create_release(s, entry->number, f) < 0)
+		return -1;
+	directory = open(path.text, TREE_OPEN_DIRECTORY);
+	if (directory < 0)
+		return store_fail(f, "open", path.text, -errno);
+	if (copy_sources(b, entry, directory, f) < 0 || shared_create(b->cli, s, b->conf, f) < 0 ||
+	    shared_link(s, &b->conf->releases, entry->number, f) < 0 ||
+	    run_commands(b, entry->number, directory, f) < 0 ||
+	    check_links(b, entry->number, f) < 0 || store_write_manifest(s, entry->number, f) < 0)
+		r = -1;
+	fd_close(&directory);
+	return r;
+}
+
+/* The apps need that space more than the user needs to inspect the failure. */
+static void
+remove_if_disk_is_full(const struct built *b, unsigned number, struct failure *f)
+{
+	struct statvfs fs;
+	bool is_full =
+	    statvfs(b->store.top, &fs) == 0 && ((uint64_t)fs.f_bavail * fs.f_frsize < FULL_BYTES ||
+	                                           (fs.f_files > 0 && fs.f_favail == 0));
+
+	if (is_full && store_discard(&b->store, number)) {
+		store_empty_trash(&b->store);
+		str_addf(&f->hint,
+		    "%sthe disk is nearly full, so release %u was removed; a lower `keep` saves space",
+		    f->hint.len > 0 ? "\n" : "", number);
+	}
+}
+
+int
+build_release(struct built *b, struct failure *f)
+{
+	struct catalog_entry draft = {
+	    .number = store_next_number(&b->store), .time_ms = clock_wall_ms()};
+	uint64_t began_us = clock_now_us();
+	struct catalog_entry *entry;
+	struct str name = {0};
+	char took[32];
+	int r;
+
+	if (git_describe(b->store.clone, &draft, f) < 0)
+		return -1;
+	entry = catalog_add(&b->store.catalog, draft);
+	if (!entry)
+		return failure_set(f, CLI_SYSTEM, "out of memory");
+	if (store_write(&b->store, f) < 0)
+		return -1;
+	built_add_name(&name, entry);
+	built_report(b, "building %s in %s", str_text(&name),
+	    store_release_path(&b->store, entry->number).text);
+	str_free(&name);
+	r = fill_release(b, entry, f);
+	(void)age_text((json_int_t)((clock_now_us() - began_us) / 1000), took);
+	if (r == 0) {
+		built_report(b, "built release %u in %s", entry->number, took);
+	} else {
+		built_report(b, "release %u failed after %s", entry->number, took);
+		remove_if_disk_is_full(b, entry->number, f);
+	}
+	return r;
+}

@@ -1,0 +1,61 @@
+/*
+ * built: what one command knows about a project that builds its releases, or has done so before.
+ */
+#ifndef BROOD_RELEASES_BUILT_H
+#define BROOD_RELEASES_BUILT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "brood/releases/store.h"
+#include "brood/target/naming.h"
+#include "lib/util/str.h"
+
+struct cli;
+struct conf;
+struct conf_releases;
+struct failure;
+struct target;
+
+struct built {
+	const struct cli *cli;
+	struct target *target;
+	struct store store;
+	char file[PATH_MAX]; /* the clone's brood.conf, or the other file that the user has named */
+	struct conf *conf; /* of that file; NULL if it has errors */
+	struct str errors;
+	bool has_section; /* even if it has errors */
+	/* From built_update(). */
+	char instance[NAMING_SIZE]; /* "" if it has none */
+	json_t *status; /* NULL if no master answers */
+	bool is_busy; /* the master is in the middle of a deploy, a reload or a rollback */
+	unsigned
+	    live; /* the release that runs, or that a start would run; 0 = none, or the clone */
+	struct conf *live_conf; /* NULL if there is none, or if it does not load */
+};
+
+/* Returns true if the target's project has [releases] or a store. Call built_done() in either case. */
+bool built_open(struct built *b, const struct cli *cli, struct target *t);
+void built_done(struct built *b);
+/* Reads the clone's file and the catalog again, and asks the master. Returns 0, or -1 with f. */
+int built_update(struct built *b, struct failure *f);
+/* The same, once the master is no longer busy. */
+int built_await_idle(struct built *b, struct failure *f);
+
+/* Returns the section that says what is data: the clone's, or else the live release's. NULL if there is neither. */
+const struct conf_releases *built_section(const struct built *b);
+/* Returns 1 if a build would have other sources than the live release, 0 if not, or -1 with f. */
+int built_differs(const struct built *b, struct failure *f);
+/* Makes a release the current directory, and its brood.conf the file of t. 0 means the clone. Returns 0, or -1
+ * with f. */
+int built_enter(const struct built *b, unsigned release, struct target *t, struct failure *f);
+
+/* Appends "release 7 (commit 1a2b3c4, edited)". */
+void built_add_name(struct str *out, const struct catalog_entry *entry);
+/* Prints a line of progress, on standard error under --json. */
+void built_report(const struct built *b, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Prints f with its hint, and frees it. Returns the exit code. */
+int built_fail(const struct built *b, struct failure *f);
+
+#endif

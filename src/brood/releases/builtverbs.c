@@ -1,0 +1,194 @@
+/*
+ * builtverbs: decides for each command whether it builds, refuses, or acts on the live release.
+ */
+#include "brood/releases/builtverbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "brood/cli/cli.h"
+#include "brood/releases/built.h"
+#include "brood/releases/pathcheck.h"
+#include "brood/releases/switch.h"
+#include "brood/target/resolve.h"
+#include "lib/conf/conf.h"
+
+#define GO_ON (-1) /* in place of an exit code: the verb's own handler takes over */
+
+typedef int (*divert_fn)(struct built *b, struct failure *f);
+
+/* If fn sets f, that is printed, and its result is ignored. */
+static bool
+divert(const struct cli *cli, struct target *t, divert_fn fn, int *ret_code)
+{
+	struct failure f = {0};
+	struct built b;
+
+	*ret_code = GO_ON;
+	if (built_open(&b, cli, t) && built_update(&b, &f) == 0 && (b.has_section || b.live != 0))
+		*ret_code = fn(&b, &f);
+	if (f.exit_code)
+		*ret_code = built_fail(&b, &f);
+	built_done(&b);
+	return *ret_code != GO_ON;
+}
+
+static int
+enter_live(struct built *b, struct failure *f)
+{
+	if (b->live != 0 && b->target->file)
+		(void)built_enter(b, b->live, b->target, f);
+	return GO_ON;
+}
+
+/* Returns false if the name is that of the instance. */
+static bool
+names_app(const struct built *b)
+{
+	const struct target *t = b->target;
+	const char *instance = *b->instance ? b->instance : t->saved.name;
+
+	if (!t->name)
+		return false;
+	if (t->kind == RESOLVED_APP || (b->conf && conf_find_app(b->conf, t->name)))
+		return true;
+	return !instance || strcmp(t->name, instance) != 0;
+}
+
+/* The handlers refuse these for a file, or start a program that has none. */
+static bool
+has_command(const struct cli *cli, const struct target *t)
+{
+	return cli_has_program_flags(cli) ||
+	       (t->words.len > 0 && (!t->name || cli->dashes || cli->config));
+}
+
+static int
+on_deploy(struct built *b, struct failure *f)
+{
+	int differs;
+
+	if (!names_app(b))
+		return switch_deploy(b, f);
+	differs = built_differs(b, f);
+	if (differs == 0)
+		return enter_live(b, f);
+	if (differs > 0)
+		(void)failure_set(f, CLI_USAGE,
+		    "the clone has changes that need a new release, which all apps share; run `brood "
+		    "deploy` without \"%s\"",
+		    b->target->name);
+	return CLI_USAGE;
+}
+
+bool
+builtverbs_deploy(const struct cli *cli, struct target *t, int *ret_code)
+{
+	if (has_command(cli, t) || (cli->hold_ms > 0 && cli->canary == 0))
+		return false;
+	return divert(cli, t, on_deploy, ret_code);
+}
+
+static int
+on_apply(struct built *b, struct failure *f)
+{
+	int differs = built_differs(b, f);
+
+	if (differs < 0)
+		return CLI_FAILED;
+	return differs ? switch_deploy(b, f) : enter_live(b, f);
+}
+
+bool
+builtverbs_apply(const struct cli *cli, struct target *t, int *ret_code)
+{
+	/* `apply -i NAME` has not looked for its instance yet. */
+	if (!t->file && t->instance_name)
+		target_look_up(cli, t);
+	return divert(cli, t, on_apply, ret_code);
+}
+
+static int
+on_start(struct built *b, struct failure *f)
+{
+	struct failure ignored = {0};
+
+	if (b->live == 0 && !b->status)
+		return switch_deploy(b, f);
+	if (b->live != 0 && built_differs(b, &ignored) > 0)
+		cli_hint(b->cli, "(staying on release %u; `brood deploy` builds the changes in %s)",
+		    b->live, b->store.clone);
+	failure_done(&ignored);
+	return enter_live(b, f);
+}
+
+bool
+builtverbs_start(const struct cli *cli, struct target *t, int *ret_code)
+{
+	return !has_command(cli, t) && divert(cli, t, on_start, ret_code);
+}
+
+bool
+builtverbs_exec(const struct cli *cli, struct target *t, int *ret_code)
+{
+	return divert(cli, t, enter_live, ret_code);
+}
+
+bool
+builtverbs_check(const struct cli *cli, struct target *t, int *ret_code)
+{
+	static const char verdict[] =
+	    "ok; its programs and directories are checked after the build";
+	struct failure f = {0};
+	struct built b;
+	json_t *result;
+
+	*ret_code = GO_ON;
+	if (!built_open(&b, cli, t) || !b.conf || !b.has_section) {
+		/* broodd explains the errors. */
+	} else if (pathcheck_conf(&b.store, b.conf, &f) < 0) {
+		*ret_code = built_fail(&b, &f);
+	} else if (b.conf->releases.build.len > 0 && cli->json) {
+		result =
+		    json_pack("{s:b, s:i, s:[s]}", "ok", 1, "exit", CLI_OK, "messages", verdict);
+		*ret_code = cli_print_json(cli, result, false);
+		json_decref(result);
+	} else if (b.conf->releases.build.len > 0) {
+		built_report(&b, "%s: %s", t->file, verdict);
+		*ret_code = CLI_OK;
+	}
+	built_done(&b);
+	return *ret_code != GO_ON;
+}
+
+static int
+on_rollback(struct built *b, struct failure *f)
+{
+	if (b->live == 0)
+		return GO_ON;
+	if (names_app(b))
+		return failure_set(f, CLI_USAGE,
+		    "all apps share one release; run `brood rollback` without \"%s\"%s",
+		    b->target->name,
+		    strspn(b->target->name, "0123456789") > 0 ? ", or with --to N" : "");
+	/* The master cancels what it is doing, and the deploy that holds the lock records that. */
+	if (b->is_busy && b->cli->release == 0)
+		return GO_ON;
+	return switch_rollback(b, f);
+}
+
+bool
+builtverbs_rollback(const struct cli *cli, struct target *t, int *ret_code)
+{
+	struct failure f = {0};
+
+	if (divert(cli, t, on_rollback, ret_code))
+		return true;
+	if (cli->release != 0)
+		(void)failure_set(&f, CLI_USAGE,
+		    "--to needs a project that runs built releases; see [releases] in brood-deploy(7)");
+	else if (t->instance.client || target_connect(cli, t, &f) == 0)
+		return false;
+	*ret_code = cli_fail_done(cli, &f);
+	return true;
+}

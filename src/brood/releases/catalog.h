@@ -1,0 +1,66 @@
+/*
+ * catalog: the list of a project's releases, and the rules that choose among them. Touches no files.
+ */
+#ifndef BROOD_RELEASES_CATALOG_H
+#define BROOD_RELEASES_CATALOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct str;
+
+#define CATALOG_VERSION     1 /* of the whole store, as described in brood-deploy(7) */
+#define CATALOG_NUMBER_MAX  999999999
+#define CATALOG_COMMIT_SIZE 65 /* SHA-256 in hexadecimal, and a NUL */
+
+enum catalog_state {
+	CATALOG_BUILDING,
+	CATALOG_FAILED, /* it never reached the master */
+	CATALOG_DEPLOYING,
+	CATALOG_REFUSED,
+	CATALOG_SERVED,
+	CATALOG_ROLLED_BACK,
+	CATALOG_STATE_MAX,
+};
+
+struct catalog_entry {
+	unsigned number; /* from 1 */
+	enum catalog_state state;
+	char commit[CATALOG_COMMIT_SIZE]; /* "" if the clone had none */
+	bool is_edited; /* tracked files differed from the commit */
+	uint64_t time_ms; /* wall clock */
+	uint64_t content, stamp; /* as in struct sources_digest */
+};
+
+/* All zeros is an empty catalog. */
+struct catalog {
+	struct catalog_entry *entries; /* by ascending number */
+	size_t len, cap;
+};
+
+/* Returns 0, -EPROTONOSUPPORT for a later version, -EINVAL or -ENOMEM. Call catalog_done() in any case. */
+int catalog_parse(const char *text, size_t len, struct catalog *ret);
+void catalog_print(const struct catalog *c, struct str *out);
+void catalog_done(struct catalog *c);
+const char *catalog_state_to_string(enum catalog_state state);
+
+/* The pointers that these return last until an entry is added or removed. Each may return NULL. */
+
+struct catalog_entry *catalog_find(const struct catalog *c, unsigned number);
+struct catalog_entry *catalog_last(const struct catalog *c);
+/* Appends an entry, whose number must be the highest. */
+struct catalog_entry *catalog_add(struct catalog *c, struct catalog_entry entry);
+/* Returns the release that a plain rollback from `live` goes to. */
+const struct catalog_entry *catalog_find_previous(
+    const struct catalog *c, const struct catalog_entry *live);
+
+void catalog_remove(struct catalog *c, const struct catalog_entry *entry);
+bool catalog_has_served(const struct catalog_entry *entry);
+/* Records the outcome when no build or deploy is under way. live: the release that the master runs, or 0. Returns
+ * true if a state has changed. */
+bool catalog_settle(struct catalog *c, unsigned live);
+/* Returns true if the release is the last attempt, or one of the `keep` that are worth going back to. */
+bool catalog_keeps(const struct catalog *c, const struct catalog_entry *entry, unsigned keep);
+
+#endif

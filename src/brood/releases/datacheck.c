@@ -1,0 +1,319 @@
+/*
+ * datacheck: finds the files, and words the refusals. Each refusal names the paths, and the line to add.
+ */
+#include "brood/releases/datacheck.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/releases/git.h"
+#include "brood/releases/manifest.h"
+#include "brood/releases/shared.h"
+#include "brood/releases/store.h"
+#include "brood/releases/tree.h"
+#include "lib/client/rpcclient.h"
+#include "lib/conf/conf.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+
+#define PATHS_SHOWN 10
+#define CHUNK_SIZE  16384
+
+/* Which written files count. */
+enum scope { SCOPE_ALL, SCOPE_LOST, SCOPE_LOST_SHARED };
+
+struct search {
+	const struct store *store;
+	const struct conf_releases *conf;
+	enum scope scope;
+	struct store_path release;
+	struct manifest manifest;
+	struct words *found;
+};
+
+static int
+open_in(const char *directory, const char *path)
+{
+	struct str full = {0};
+	int fd;
+
+	str_addf(&full, "%s/%s", directory, path);
+	fd = open(str_text(&full), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	str_free(&full);
+	return fd;
+}
+
+static bool
+has_copy_in_clone(const struct search *s, const char *path)
+{
+	int a = open_in(s->release.text, path), b = open_in(s->store->clone, path);
+	char x[CHUNK_SIZE], y[CHUNK_SIZE];
+	bool is_same;
+	ssize_t n;
+
+	do {
+		n = read(a, x, sizeof(x));
+		is_same = n >= 0 && read(b, y, sizeof(y)) == n && memcmp(x, y, (size_t)n) == 0;
+	} while (is_same && n > 0);
+	fd_close(&a);
+	fd_close(&b);
+	return is_same;
+}
+
+/* Files of one directory arrive together, so comparing with the last path is enough. */
+static void
+add_found(struct search *s, const char *path)
+{
+	size_t len = s->manifest.len > 0 ? manifest_measure_data(&s->manifest, path) : strlen(path);
+	const char *last = s->found->len > 0 ? s->found->items[s->found->len - 1] : "";
+
+	if (strlen(last) != len || strncmp(last, path, len) != 0)
+		words_add_n(s->found, path, len);
+}
+
+static int
+compare_paths(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static bool
+note_if_written(void *arg, const char *path, const struct stat *st)
+{
+	struct search *s = arg;
+
+	if (manifest_has(&s->manifest, path, st) || shared_is_scratch(s->conf, path))
+		return true;
+	if (s->scope == SCOPE_LOST_SHARED && !shared_covers(s->conf, path))
+		return true;
+	if (s->scope != SCOPE_ALL && shared_covers(s->conf, path) && has_copy_in_clone(s, path))
+		return true;
+	add_found(s, path);
+	return true;
+}
+
+static int
+find_written(struct search *s, unsigned release, struct failure *f)
+{
+	int r = store_read_manifest(s->store, release, &s->manifest, f), error;
+
+	s->release = store_release_path(s->store, release);
+	error = r == 0 ? tree_walk(s->release.text, "", note_if_written, s) : 0;
+	if (error < 0 || s->found->failed)
+		r = store_fail(f, "read", s->release.text, error < 0 ? error : -ENOMEM);
+	if (s->found->len > 0)
+		qsort((void *)s->found->items, s->found->len, sizeof(char *), compare_paths);
+	manifest_done(&s->manifest);
+	return r;
+}
+
+int
+datacheck_list_written(const struct store *s, const struct conf_releases *conf, unsigned release,
+    struct words *out, struct failure *f)
+{
+	return find_written(&(struct search){.store = s, .conf = conf, .found = out}, release, f);
+}
+
+/* --- refusals ------------------------------------------------------------------------------- */
+
+void
+datacheck_add_some(struct str *out, const struct words *paths)
+{
+	for (size_t i = 0; i < paths->len && i < PATHS_SHOWN; i++)
+		str_addf(out, "%s%s", i > 0 ? ", " : "", paths->items[i]);
+	if (paths->len > PATHS_SHOWN)
+		str_addf(out, " and %zu more", paths->len - PATHS_SHOWN);
+}
+
+/* Appends `KEY = PATH...` with the paths that are not shared yet. */
+static void
+add_line(struct str *out, const char *key, const struct search *s)
+{
+	str_addf(out, "`%s =", key);
+	for (size_t i = 0; i < s->found->len && i < PATHS_SHOWN; i++) {
+		if (shared_covers(s->conf, s->found->items[i]))
+			continue;
+		str_add_char(out, ' ');
+		quote_add_word(out, s->found->items[i]);
+	}
+	str_add_char(out, '`');
+}
+
+static bool
+are_all_shared(const struct search *s)
+{
+	for (size_t i = 0; i < s->found->len && i < PATHS_SHOWN; i++)
+		if (!shared_covers(s->conf, s->found->items[i]))
+			return false;
+	return true;
+}
+
+static int
+refuse_written(const struct search *s, struct failure *f)
+{
+	(void)failure_set(
+	    f, CLI_FAILED, "files written in %s would be left behind: ", s->release.text);
+	datacheck_add_some(&f->text, s->found);
+	str_addf(&f->hint, "to keep them, move them to the same paths in %s", s->store->clone);
+	if (are_all_shared(s))
+		return -1;
+	str_add(&f->hint, ", and add ");
+	add_line(&f->hint, "shared", s);
+	str_add(&f->hint, " to [releases]\nto give them up, add ");
+	add_line(&f->hint, "scratch", s);
+	return -1;
+}
+
+static int
+check_written(struct search *s, unsigned release, struct failure *f)
+{
+	struct words found = {0};
+	int r;
+
+	s->found = &found;
+	r = find_written(s, release, f);
+	if (r == 0 && found.len > 0)
+		r = refuse_written(s, f);
+	s->found = NULL;
+	words_free(&found);
+	return r;
+}
+
+int
+datacheck_live(
+    const struct store *s, const struct conf_releases *conf, unsigned live, struct failure *f)
+{
+	return check_written(
+	    &(struct search){.store = s, .conf = conf, .scope = SCOPE_LOST}, live, f);
+}
+
+int
+datacheck_link_places(
+    const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f)
+{
+	return check_written(
+	    &(struct search){.store = s, .conf = conf, .scope = SCOPE_LOST_SHARED}, release, f);
+}
+
+/* --- the clone ------------------------------------------------------------------------------ */
+
+/* SQLite follows the link to a shared database, and keeps these files beside the real one. */
+static bool
+is_journal_of_shared(const struct conf_releases *conf, const char *path)
+{
+	static const char *const endings[] = {"-wal", "-shm", "-journal", NULL};
+	const char *dash = strrchr(path, '-');
+	char *database =
+	    dash && word_is(dash, endings) ? mem_strndup(path, (size_t)(dash - path)) : NULL;
+	bool is_shared = database && shared_covers(conf, database);
+
+	mem_free(database);
+	return is_shared;
+}
+
+static bool
+is_sqlite(const char *directory, const char *path)
+{
+	static const char magic[] = "SQLite format 3";
+	int fd = open_in(directory, path);
+	char head[sizeof(magic)];
+	bool is_database =
+	    read(fd, head, sizeof(head)) == sizeof(head) && memcmp(head, magic, sizeof(head)) == 0;
+
+	fd_close(&fd);
+	return is_database;
+}
+
+static bool
+is_listed(const struct conf_releases *conf, const char *path)
+{
+	return shared_covers(conf, path) || shared_is_scratch(conf, path) ||
+	       is_journal_of_shared(conf, path);
+}
+
+struct probe {
+	const struct conf_releases *conf;
+	bool has_found;
+};
+
+static bool
+note_unlisted(void *arg, const char *path, const struct stat *st)
+{
+	struct probe *p = arg;
+
+	(void)st;
+	p->has_found = !is_listed(p->conf, path);
+	return !p->has_found;
+}
+
+/* Returns true if directory/path is, or contains, something that is neither shared nor scratch. What cannot be
+ * read counts too. */
+static bool
+has_unlisted(const struct conf_releases *conf, const char *directory, const char *path)
+{
+	struct probe p = {.conf = conf};
+	char start[PATH_MAX];
+	struct str full = {0};
+	struct stat st;
+
+	(void)snprintf(
+	    start, sizeof(start), "%.*s", (int)strlen(path) - word_ends(path, "/"), path);
+	str_addf(&full, "%s/%s", directory, start);
+	if (lstat(str_text(&full), &st) == 0 && S_ISLNK(st.st_mode))
+		(void)note_unlisted(&p, start, &st);
+	str_free(&full);
+	return tree_walk(directory, start, note_unlisted, &p) < 0 || p.has_found;
+}
+
+static bool
+is_left_behind(const struct search *s, const char *path)
+{
+	if (is_listed(s->conf, path) || strcmp(path, "brood.conf") == 0)
+		return false;
+	if (!has_unlisted(s->conf, s->store->clone, path))
+		return false;
+	/* What the build has made anew was only its output, such as node_modules. But a build that migrates makes
+	 * an empty database. */
+	return !*s->release.text || !has_unlisted(s->conf, s->release.text, path) ||
+	       is_sqlite(s->store->clone, path);
+}
+
+static int
+refuse_untracked(const struct search *s, struct failure *f)
+{
+	(void)failure_set(f, CLI_FAILED, "the release would lack these untracked files: ");
+	datacheck_add_some(&f->text, s->found);
+	str_add(&f->hint, "for data and secrets, add them to [releases]: ");
+	add_line(&f->hint, "shared", s);
+	str_add(&f->hint, "\nfor dependencies and build output, create them in `build = COMMAND`\n"
+	                  "for anything that the apps do not need: ");
+	add_line(&f->hint, "scratch", s);
+	return -1;
+}
+
+int
+datacheck_clone(const struct store *store, const struct conf_releases *conf, unsigned release,
+    struct failure *f)
+{
+	struct words untracked = {0}, found = {0};
+	struct search s = {.store = store, .conf = conf, .found = &found};
+	int r = git_list_untracked(store->clone, &untracked, f);
+
+	if (r == 0 && release != 0) {
+		s.release = store_release_path(store, release);
+		r = store_read_manifest(store, release, &s.manifest, f);
+	}
+	for (size_t i = 0; r == 0 && i < untracked.len; i++)
+		if (is_left_behind(&s, untracked.items[i]))
+			add_found(&s, untracked.items[i]);
+	if (r == 0 && (found.len > 0 || found.failed))
+		r = refuse_untracked(&s, f);
+	manifest_done(&s.manifest);
+	words_free(&untracked);
+	words_free(&found);
+	return r;
+}

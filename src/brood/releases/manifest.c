@@ -1,0 +1,123 @@
+/*
+ * manifest: keeps only hashes in memory, eight bytes for each file.
+ */
+#include "brood/releases/manifest.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/util/array.h"
+#include "lib/util/fnv.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+void
+manifest_add_record(struct str *out, const char *path, const struct stat *st)
+{
+	str_add_integer(out, st->st_size);
+	str_add_char(out, ' ');
+	str_add_integer(out, st->st_mtim.tv_sec);
+	str_add_char(out, ' ');
+	str_add_integer(out, st->st_mtim.tv_nsec);
+	str_add_char(out, ' ');
+	str_add_n(out, path, strlen(path) + 1);
+}
+
+static int
+add_hash(struct manifest *m, const char *bytes, size_t len)
+{
+	if (ARRAY_RESERVE(m->hashes, m->cap, m->len + 1) < 0)
+		return -ENOMEM;
+	m->hashes[m->len++] = fnv_add(FNV_BEGIN, bytes, len);
+	return 0;
+}
+
+static int
+compare_hashes(const void *a, const void *b)
+{
+	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+static bool
+has_hash(const struct manifest *m, const char *bytes, size_t len)
+{
+	uint64_t hash = fnv_add(FNV_BEGIN, bytes, len);
+
+	return m->len > 0 && bsearch(&hash, m->hashes, m->len, sizeof(hash), compare_hashes);
+}
+
+static const char *
+path_of_record(const char *record)
+{
+	for (int fields = 0; fields < 3 && strchr(record, ' '); fields++)
+		record = strchr(record, ' ') + 1;
+	return record;
+}
+
+/* Adds the directories of path, apart from those that `previous` is in too. */
+static int
+add_directories(struct manifest *m, const char *path, const char *previous)
+{
+	size_t same = 0;
+	int r = 0;
+
+	while (path[same] && path[same] == previous[same])
+		same++;
+	for (const char *at = path + same; r == 0 && (at = strchr(at, '/')); at++)
+		r = add_hash(m, path, (size_t)(at + 1 - path));
+	return r;
+}
+
+int
+manifest_parse(const char *text, size_t len, struct manifest *ret)
+{
+	const char *previous = "", *end;
+	int r = 0;
+
+	*ret = (struct manifest){0};
+	for (const char *at = text; r == 0 && (end = memchr(at, '\0', len - (size_t)(at - text)));
+	     at = end + 1) {
+		const char *path = path_of_record(at), *slash = strrchr(path, '/');
+
+		r = add_hash(ret, at, (size_t)(end + 1 - at));
+		if (r == 0 && slash && slash[1] != '.') {
+			r = add_directories(ret, path, previous);
+			previous = path;
+		}
+	}
+	if (ret->len > 0)
+		qsort(ret->hashes, ret->len, sizeof(*ret->hashes), compare_hashes);
+	return r;
+}
+
+void
+manifest_done(struct manifest *m)
+{
+	mem_free(m->hashes);
+	*m = (struct manifest){0};
+}
+
+bool
+manifest_has(const struct manifest *m, const char *path, const struct stat *st)
+{
+	struct str record = {0};
+	bool has;
+
+	manifest_add_record(&record, path, st);
+	has = !str_failed(&record) && has_hash(m, record.data, record.len);
+	str_free(&record);
+	return has;
+}
+
+size_t
+manifest_measure_data(const struct manifest *m, const char *path)
+{
+	for (const char *at = path; (at = strchr(at, '/')); at++)
+		if (!has_hash(m, path, (size_t)(at + 1 - path)))
+			return (size_t)(at + 1 - path);
+	return strlen(path);
+}

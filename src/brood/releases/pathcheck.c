@@ -1,0 +1,192 @@
+/*
+ * pathcheck: looks for the clone's path in the words of the configuration, under any name that leads there.
+ */
+#include "brood/releases/pathcheck.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood/releases/shared.h"
+#include "brood/releases/store.h"
+#include "lib/client/member.h"
+#include "lib/client/rpcclient.h"
+#include "lib/conf/conf.h"
+
+/* What separates a path from the rest of a word, as in --chdir=/srv/shop, PATH, or a script for `sh -c`. */
+#define SEPARATORS " \t=:;,&|<>()'\""
+
+/* Returns the part of an absolute path that follows the directory `real`, or NULL if it does not lead through that.
+ * Links inside are not followed, since a virtualenv's python leads out again. */
+static const char *
+find_remainder(const char *path, const char *real)
+{
+	char head[PATH_MAX], resolved[PATH_MAX];
+
+	for (size_t len = 0; path[len] == '/';) {
+		len += 1 + strcspn(path + len + 1, "/");
+		(void)snprintf(head, sizeof(head), "%.*s", (int)len, path);
+		if (strcmp(realpath(head, resolved) ? resolved : head, real) == 0)
+			return path + len + strspn(path + len, "/");
+	}
+	return NULL;
+}
+
+struct check {
+	const struct store *store;
+	const struct conf_releases *releases;
+	const char *app;
+	struct failure *f;
+};
+
+static int
+check_path(const struct check *c, const char *key, const char *path)
+{
+	const char *inside = find_remainder(path, c->store->clone);
+
+	if (!inside || shared_covers(c->releases, inside))
+		return 0;
+	(void)failure_set(c->f, CLI_CONFIG,
+	    "app %s: %s names %s, which is in the clone, not in the release", c->app, key, path);
+	if (!*inside && strcmp(key, "directory") == 0)
+		str_add(&c->f->hint, "remove that line; apps run in their release by default");
+	else if (!*inside)
+		str_add(&c->f->hint, "write a relative path, which starts in the release");
+	else
+		str_addf(&c->f->hint,
+		    "for code, write the relative path ./%s; for data, add `shared = %s` to [releases]",
+		    inside, inside);
+	return -1;
+}
+
+static int
+check_word(const struct check *c, const char *key, const char *word)
+{
+	char path[PATH_MAX];
+	int r = 0;
+
+	/* The clone's own path may contain a separator. */
+	if (strpbrk(c->store->clone, SEPARATORS) && strchr(word, '/'))
+		r = check_path(c, key, strchr(word, '/'));
+	while (r == 0 && *word) {
+		size_t len = strcspn(word, SEPARATORS);
+
+		(void)snprintf(path, sizeof(path), "%.*s", (int)len, word);
+		r = check_path(c, key, path);
+		word += len + strspn(word + len, SEPARATORS);
+	}
+	return r;
+}
+
+static int
+check_words(const struct check *c, const char *key, char *const *words)
+{
+	int r = 0;
+
+	for (; r == 0 && words && *words; words++)
+		r = check_word(c, key, *words);
+	return r;
+}
+
+/* Sharing the file is not enough, because a rotation or a new bind() would replace the link. */
+static bool
+is_in_shared_directory(const struct conf_releases *releases, const char *path)
+{
+	char directory[PATH_MAX];
+
+	while (word_begins(path, "./"))
+		path += strlen("./");
+	(void)snprintf(directory, sizeof(directory), "%.*s", (int)(path_base(path) - path), path);
+	return shared_covers(releases, directory);
+}
+
+static int
+refuse_moving(const struct check *c, const char *kind, const char *path)
+{
+	int directory_len = (int)(path_base(path) - path);
+
+	(void)failure_set(c->f, CLI_CONFIG, "%s%s: the %s %s would move with each release",
+	    c->app ? "app " : "", c->app ? c->app : "[master]", kind, path);
+	if (directory_len > 0 && *path != '.')
+		str_addf(&c->f->hint, "add `shared = %.*s` to [releases]", directory_len, path);
+	else
+		str_add(&c->f->hint, "put it in a shared directory, or outside the project");
+	return -1;
+}
+
+static int
+check_log(const struct check *c, struct conf_log log)
+{
+	if (log.kind != LOG_TO_FILE || *log.path == '/' ||
+	    is_in_shared_directory(c->releases, log.path))
+		return 0;
+	return refuse_moving(c, "log", log.path);
+}
+
+static int
+check_app(const struct check *c, const struct conf_app *app)
+{
+	static const char *const search_paths[] = {"PATH", "PYTHONPATH", "NODE_PATH", NULL};
+	int r = app->directory ? check_path(c, "directory", app->directory) : 0;
+
+	/* `current` leads to the previous release until the deploy is over. */
+	if (r == 0 && app->directory && find_remainder(app->directory, c->store->top))
+		r = failure_set(c->f, CLI_CONFIG,
+		    "app %s: directory names %s; write a relative path, which starts in the new release",
+		    app->name, app->directory);
+	if (r == 0)
+		r = check_words(c, "command", app->argv);
+	if (r == 0)
+		r = check_words(c, "release", app->release);
+	for (size_t i = 0; r == 0 && i < app->env_len; i++)
+		if (word_is(app->env[i].name, search_paths))
+			r = check_word(c, app->env[i].name, app->env[i].value);
+	for (enum conf_output output = CONF_OUT; r == 0 && output <= CONF_COPY; output++)
+		r = check_log(c, conf_app_log(app, output));
+	return r;
+}
+
+int
+pathcheck_conf(const struct store *s, const struct conf *conf, struct failure *f)
+{
+	struct check c = {.store = s, .releases = &conf->releases, .f = f};
+	int r = check_log(&c, (struct conf_log){"log", conf->master.log, conf->master.log_path});
+
+	for (size_t i = 0; r == 0 && i < conf->apps_len; i++) {
+		c.app = conf->apps[i]->name;
+		r = check_app(&c, conf->apps[i]);
+	}
+	return r;
+}
+
+static int
+check_listener(const struct check *c, const json_t *listener)
+{
+	const char *address = text_of(listener, "address"), *inside;
+
+	if (!json_is_true(json_object_get(listener, "asked")) || !word_begins(address, "unix:"))
+		return 0;
+	inside = find_remainder(address + strlen("unix:"), c->store->clone);
+	return !inside || is_in_shared_directory(c->releases, inside)
+	           ? 0
+	           : refuse_moving(c, "socket", inside);
+}
+
+int
+pathcheck_sockets(
+    const struct store *s, const struct conf *conf, const json_t *status, struct failure *f)
+{
+	const json_t *apps = json_object_get(status, "apps");
+	struct check c = {.store = s, .releases = &conf->releases, .f = f};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < json_array_size(apps); i++) {
+		const json_t *listeners = json_object_get(json_array_get(apps, i), "listeners");
+
+		c.app = text_of(json_array_get(apps, i), "name");
+		for (size_t k = 0;
+		     r == 0 && conf_find_app(conf, c.app) && k < json_array_size(listeners); k++)
+			r = check_listener(&c, json_array_get(listeners, k));
+	}
+	return r;
+}

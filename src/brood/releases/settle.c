@@ -1,0 +1,203 @@
+/*
+ * settle: never relies on a command's exit code, only on what the master runs. So each step can be repeated, and the
+ * next deploy repairs whatever a crash has interrupted.
+ */
+#include "brood/releases/settle.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "brood/cli/cli.h"
+#include "brood/releases/built.h"
+#include "brood/releases/datacheck.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/conf/conf.h"
+#include "lib/linux/proc.h"
+#include "lib/util/fd.h"
+
+#define PRUNE_WAIT_MS 200 /* small releases are gone when the command returns */
+#define CHILD_LOCK_FD 3
+#define CHILD_WAIT_FD 4
+#define FDS_CLOSED    1024 /* without close_range(2) */
+
+static int
+record_outcome(struct built *b, struct failure *f)
+{
+	/* `brood run` runs the clone in spite of the section, and must not take the link away. */
+	bool moves_link = b->status && (b->live != 0 || !b->has_section);
+
+	if (moves_link && store_set_current(&b->store, b->live, f) < 0)
+		return -1;
+	return catalog_settle(&b->store.catalog, b->status ? b->live : 0)
+	           ? store_write(&b->store, f)
+	           : 0;
+}
+
+/* --- pruning -------------------------------------------------------------------------------- */
+
+struct use {
+	const struct store *store;
+	unsigned release;
+	bool is_found;
+};
+
+static void
+note_process(void *arg, pid_t pid)
+{
+	static const char *const links[] = {"cwd", "exe", NULL};
+	struct use *use = arg;
+
+	for (const char *const *link = links; *link && !use->is_found; link++) {
+		char path[64];
+
+		(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, *link);
+		use->is_found = store_release_of(use->store, path) == use->release;
+	}
+}
+
+static bool
+is_in_use(const struct built *b, unsigned release)
+{
+	const json_t *needed = json_object_get(b->status, "needed_releases");
+	struct use use = {.store = &b->store, .release = release};
+
+	if (release == b->live || release == store_current(&b->store))
+		return true;
+	for (size_t i = 0; i < json_array_size(needed); i++)
+		if (store_release_of(&b->store, text_of(json_array_get(needed, i), "release")) ==
+		    release)
+			return true;
+	(void)proc_each(note_process, &use);
+	return use.is_found;
+}
+
+static bool
+may_hold_data(const struct built *b, const struct catalog_entry *entry)
+{
+	struct failure ignored = {0};
+	struct words written = {0};
+	bool may =
+	    entry->state != CATALOG_FAILED && (datacheck_list_written(&b->store, built_section(b),
+	                                           entry->number, &written, &ignored) < 0 ||
+	                                          written.len > 0);
+
+	failure_done(&ignored);
+	words_free(&written);
+	return may;
+}
+
+static bool
+is_prunable(const struct built *b, const struct catalog_entry *entry)
+{
+	if (catalog_keeps(&b->store.catalog, entry, built_section(b)->keep))
+		return false;
+	/* Only the master knows what a start or a rollback needs. */
+	if (!b->status && catalog_has_served(entry))
+		return false;
+	return !is_in_use(b, entry->number) && !may_hold_data(b, entry);
+}
+
+static void
+prune(struct built *b)
+{
+	struct catalog *c = &b->store.catalog;
+	struct failure ignored = {0};
+	size_t len = c->len;
+
+	for (size_t i = len; built_section(b) && i-- > 0;)
+		if (is_prunable(b, &c->entries[i]) &&
+		    store_discard(&b->store, c->entries[i].number))
+			catalog_remove(c, &c->entries[i]);
+	if (c->len != len)
+		(void)store_write(&b->store, &ignored);
+	failure_done(&ignored);
+}
+
+/* --- the child ------------------------------------------------------------------------------ */
+
+/* Whoever reads the command's output, such as sshd, waits until every copy of the pipe is closed. */
+static bool
+detach(int lock_fd, int wait_fd)
+{
+	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+	interrupt_done();
+	lock_fd = fcntl(lock_fd, F_DUPFD_CLOEXEC, CHILD_WAIT_FD + 1);
+	wait_fd = fcntl(wait_fd, F_DUPFD_CLOEXEC, CHILD_WAIT_FD + 1);
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		(void)dup2(null_fd, fd);
+	if (setsid() < 0 || chdir("/") < 0 || dup2(lock_fd, CHILD_LOCK_FD) < 0 ||
+	    dup2(wait_fd, CHILD_WAIT_FD) < 0)
+		return false;
+	if (syscall(SYS_close_range, CHILD_WAIT_FD + 1, ~0U, 0) < 0)
+		for (int fd = CHILD_WAIT_FD + 1; fd < FDS_CLOSED; fd++)
+			(void)close(fd);
+	return true;
+}
+
+static _Noreturn void
+run_child(struct built *b, int wait_fd)
+{
+	struct cli patient = *b->cli;
+	struct failure ignored = {0};
+	char byte;
+
+	if (!detach(b->store.lock_fd, wait_fd) || read(CHILD_WAIT_FD, &byte, 1) != 0)
+		_exit(CLI_SYSTEM);
+	patient.timeout_ms = 0;
+	b->cli = &patient;
+	if (built_await_idle(b, &ignored) == 0) {
+		/* If this fails on a full disk, pruning is what helps. */
+		(void)record_outcome(b, &ignored);
+		prune(b);
+	}
+	(void)close(CHILD_LOCK_FD);
+	store_empty_trash(&b->store);
+	_exit(CLI_OK);
+}
+
+int
+settle_begin(struct built *b, struct settler *ret, struct failure *f)
+{
+	int fds[2];
+
+	if (store_lock(&b->store, b->cli, f) < 0 || built_await_idle(b, f) < 0 ||
+	    record_outcome(b, f) < 0)
+		return -1;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
+		return store_fail(f, "start", "a process", -errno);
+	(void)fflush(stdout);
+	*ret = (struct settler){.pid = fork(), .fd = fds[0]};
+	if (ret->pid == 0)
+		run_child(b, fds[1]);
+	fd_close(&fds[1]);
+	if (ret->pid > 0)
+		return 0;
+	fd_close(&ret->fd);
+	return store_fail(f, "start", "a process", -errno);
+}
+
+int
+settle_end(struct built *b, struct settler *s, struct failure *f)
+{
+	struct pollfd p = {.fd = s->fd, .events = POLLIN};
+	bool is_over = !interrupt_pending();
+	int r = is_over ? built_update(b, f) : 0;
+
+	is_over = is_over && r == 0 && !b->is_busy;
+	if (is_over)
+		r = record_outcome(b, f);
+	fd_close(&b->store.lock_fd);
+	(void)shutdown(s->fd, SHUT_WR);
+	if (is_over && poll(&p, 1, PRUNE_WAIT_MS) > 0)
+		(void)waitpid(s->pid, NULL, 0);
+	fd_close(&s->fd);
+	return r;
+}

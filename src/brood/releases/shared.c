@@ -1,0 +1,236 @@
+/*
+ * shared: matches paths against the two lists, and makes the links.
+ */
+#include "brood/releases/shared.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/cli/cli.h"
+#include "brood/releases/store.h"
+#include "brood/releases/tree.h"
+#include "lib/conf/conf.h"
+#include "lib/linux/cred.h"
+#include "lib/linux/safepath.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+
+static size_t
+length_without_slash(const char *path)
+{
+	return strlen(path) - word_ends(path, "/");
+}
+
+static bool
+is_within(const char *path, const char *top)
+{
+	size_t len = length_without_slash(top);
+
+	return strncmp(path, top, len) == 0 && (path[len] == '\0' || path[len] == '/');
+}
+
+bool
+shared_covers(const struct conf_releases *conf, const char *path)
+{
+	for (size_t i = 0; i < conf->shared.len; i++)
+		if (is_within(path, conf->shared.items[i]))
+			return true;
+	return false;
+}
+
+/* As in .gitignore, a pattern with a slash inside starts at the top, and any other matches at any depth. */
+static bool
+matches(const char *word, const char *path)
+{
+	char pattern[PATH_MAX];
+
+	(void)snprintf(pattern, sizeof(pattern), "%.*s", (int)length_without_slash(word), word);
+	while (fnmatch(pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) != 0) {
+		if (strchr(pattern, '/') || !strchr(path, '/'))
+			return false;
+		path = strchr(path, '/') + 1;
+	}
+	return true;
+}
+
+bool
+shared_is_scratch(const struct conf_releases *conf, const char *path)
+{
+	static const char *const always[] = {
+	    "__pycache__", ".cache", "cache", ".next", "*.pid", NULL};
+
+	for (const char *const *word = always; *word; word++)
+		if (matches(*word, path))
+			return true;
+	for (size_t i = 0; i < conf->scratch.len; i++)
+		if (matches(conf->scratch.items[i], path))
+			return true;
+	return false;
+}
+
+static struct store_path
+join(const char *directory, const char *path, size_t len)
+{
+	struct store_path p;
+
+	(void)snprintf(p.text, sizeof(p.text), "%.2100s/%.*s", directory, (int)len, path);
+	return p;
+}
+
+/* --- in the clone --------------------------------------------------------------------------- */
+
+/* Returns an app that has a user, unless the apps name different ones. */
+static const struct conf_app *
+find_owner(const struct conf *conf)
+{
+	const struct conf_app *owner = NULL;
+
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const struct conf_app *app = conf->apps[i];
+
+		if (app->user && owner && strcmp(app->user, owner->user) != 0)
+			return NULL;
+		owner = app->user ? app : owner;
+	}
+	return owner;
+}
+
+/* Creates each directory of path that is followed by a slash. Only the last one is for the apps to write to. */
+static int
+create_directories(
+    const struct store *s, const char *path, const struct cred_user *user, struct failure *f)
+{
+	for (const char *slash = path; (slash = strchr(slash, '/')); slash++) {
+		const struct store_path full = join(s->clone, path, (size_t)(slash - path));
+		struct safepath_directory wanted = {.mode = 0777};
+		struct safepath rule = {.user = user->uid};
+		struct err e;
+		int parent, r;
+
+		if (access(full.text, F_OK) == 0)
+			continue;
+		if (!strchr(slash + 1, '/')) {
+			wanted.uid = user->uid;
+			wanted.gid = user->gid;
+		}
+		parent = safepath_open_parent(&rule, full.text, &e);
+		if (parent < 0)
+			return failure_set(
+			    f, CLI_SYSTEM, "cannot create %s: %s", full.text, e.text);
+		r = safepath_mkdir(&rule, parent, path_base(full.text), wanted);
+		fd_close(&parent);
+		if (r < 0)
+			return store_fail(f, "create", full.text, r);
+	}
+	return 0;
+}
+
+int
+shared_create(
+    const struct cli *cli, const struct store *s, const struct conf *conf, struct failure *f)
+{
+	const struct conf_app *owner = geteuid() == 0 ? find_owner(conf) : NULL;
+	struct cred_user user = {0};
+	int r = 0;
+
+	if (owner && cred_lookup(owner->user, owner->group, &user) < 0)
+		return failure_set(
+		    f, CLI_CONFIG, "app %s: cannot find its user or group", owner->name);
+	for (size_t i = 0; r == 0 && i < conf->releases.shared.len; i++) {
+		const char *path = conf->releases.shared.items[i];
+
+		r = create_directories(s, path, &user, f);
+		if (r == 0 && access(join(s->clone, path, strlen(path)).text, F_OK) < 0)
+			cli_hint(cli,
+			    "(the shared %s does not exist yet; if it is a directory, write %s/)",
+			    path, path);
+	}
+	cred_user_free(&user);
+	return r;
+}
+
+/* --- in a release --------------------------------------------------------------------------- */
+
+/* A path inside a shared directory needs no link of its own. */
+static bool
+needs_link(const struct conf_releases *conf, const char *path)
+{
+	for (size_t i = 0; i < conf->shared.len; i++) {
+		const char *other = conf->shared.items[i];
+
+		if (length_without_slash(other) < length_without_slash(path) &&
+		    is_within(path, other))
+			return false;
+	}
+	return true;
+}
+
+/* Returns the directory that holds path in the release, or a negative errno. Creates what is missing, with the
+ * mode that it has in the clone. */
+static int
+open_parent(const struct store *s, unsigned release, const char *path)
+{
+	const char *end = path + length_without_slash(path), *slash;
+	int fd = open(store_release_path(s, release).text, TREE_OPEN_DIRECTORY);
+
+	for (slash = path; fd >= 0 && (slash = memchr(slash, '/', (size_t)(end - slash)));
+	     slash++) {
+		const struct store_path model = join(s->clone, path, (size_t)(slash - path));
+		bool is_new = mkdirat(fd, path_base(model.text), 0777) == 0;
+		int inner = openat(fd, path_base(model.text), TREE_OPEN_DIRECTORY);
+		struct stat st;
+
+		if (inner >= 0 && is_new && stat(model.text, &st) == 0 &&
+		    fchown(inner, geteuid() == 0 ? st.st_uid : (uid_t)-1, st.st_gid) == 0)
+			(void)fchmod(inner, st.st_mode & 03777);
+		fd_close(&fd);
+		fd = inner;
+	}
+	return fd < 0 ? -errno : fd;
+}
+
+static bool
+has_link(const struct store *s, unsigned release, const char *path)
+{
+	size_t len = length_without_slash(path);
+	char target[PATH_MAX] = "";
+
+	return readlink(join(store_release_path(s, release).text, path, len).text, target,
+	           sizeof(target) - 1) > 0 &&
+	       strcmp(target, join(s->clone, path, len).text) == 0;
+}
+
+int
+shared_link(
+    const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f)
+{
+	for (size_t i = 0; i < conf->shared.len; i++) {
+		const char *path = conf->shared.items[i];
+		const struct store_path target = join(s->clone, path, length_without_slash(path));
+		int parent, r;
+
+		if (!needs_link(conf, path) || has_link(s, release, path))
+			continue;
+		parent = open_parent(s, release, path);
+		r = parent < 0 ? parent : tree_remove(parent, path_base(target.text));
+		if (r == 0 && symlinkat(target.text, parent, path_base(target.text)) < 0)
+			r = -errno;
+		fd_close(&parent);
+		if (r < 0)
+			return store_fail(f, "link the shared", path, r);
+	}
+	return 0;
+}
+
+const char *
+shared_find_unlinked(const struct store *s, const struct conf_releases *conf, unsigned release)
+{
+	for (size_t i = 0; i < conf->shared.len; i++)
+		if (needs_link(conf, conf->shared.items[i]) &&
+		    !has_link(s, release, conf->shared.items[i]))
+			return conf->shared.items[i];
+	return NULL;
+}

@@ -1,0 +1,333 @@
+/*
+ * switch: prepares a release, and then runs an ordinary `brood deploy` in its directory. The master is told that
+ * directory and never `current`, so a refused release leaves nothing to put back.
+ */
+#include "brood/releases/switch.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/cli/cli.h"
+#include "brood/commands.h"
+#include "brood/releases/build.h"
+#include "brood/releases/built.h"
+#include "brood/releases/datacheck.h"
+#include "brood/releases/git.h"
+#include "brood/releases/pathcheck.h"
+#include "brood/releases/settle.h"
+#include "brood/releases/shared.h"
+#include "brood/report/apply.h"
+#include "brood/target/project.h"
+#include "brood/target/resolve.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/conf/conf.h"
+#include "lib/proto/printable.h"
+
+/* release: 0 for the clone. */
+static int
+hand_to_master(struct built *b, unsigned release, bool undoes, struct failure *f)
+{
+	struct target t = target_of_instance(*b->instance ? b->instance : NULL);
+	json_t *outer, *documents, *result;
+	struct cli cli = *b->cli;
+	int code;
+
+	if (interrupt_pending())
+		return failure_set(f, CLI_FAILED, "interrupted");
+	if (built_enter(b, release, &t, f) < 0)
+		return f->exit_code;
+	cli.verb = verb_find("deploy");
+	t.places = b->target->places;
+	t.is_here = b->target->is_here || !b->target->instance_name; /* hints then need no -i */
+	cli.undoes = undoes;
+	outer = cli_hold_documents();
+	code = cmd_deploy(&cli, &t);
+	documents = cli_release_documents(outer);
+	result = json_array_get(documents, json_array_size(documents) - 1);
+	if (result && release != 0)
+		(void)json_object_set_new(result, "release", json_integer(release));
+	if (result)
+		(void)cli_print_json(&cli, result, false);
+	json_decref(documents);
+	target_done(&t);
+	return code;
+}
+
+/* Runs fn with the lock. */
+static int
+take_turn(struct built *b, int (*fn)(struct built *b, unsigned was_live, struct failure *f),
+    struct failure *f)
+{
+	unsigned was_live = b->live;
+	struct failure late = {0};
+	struct settler settler;
+	int code;
+
+	if (settle_begin(b, &settler, f) < 0)
+		return f->exit_code;
+	code = fn(b, was_live, f);
+	if (settle_end(b, &settler, &late) < 0 && !f->exit_code && code == CLI_OK) {
+		/* A web server would take its static files from the wrong release. */
+		cli_hint(b->cli, "the apps were deployed, but that was not recorded: %s",
+		    str_text(&late.text));
+		code = CLI_SYSTEM;
+	}
+	failure_done(&late);
+	return f->exit_code ? f->exit_code : code;
+}
+
+/* --- deploy --------------------------------------------------------------------------------- */
+
+/* As root, loading has also checked who owns the file, which a copy would hide. */
+static int
+check_clone(const struct built *b, struct failure *f)
+{
+	struct str git = {0};
+	bool is_clone;
+
+	if (!b->conf)
+		return failure_set(f, CLI_CONFIG, "%s", str_text(&b->errors));
+	if (!b->has_section)
+		return 0;
+	str_addf(&git, "%s/.git", b->store.clone);
+	is_clone = access(str_text(&git), F_OK) == 0;
+	str_free(&git);
+	if (!is_clone || strcmp(path_base(b->file), path_base(PROJECT_FILE)) != 0) {
+		(void)failure_set(f, CLI_CONFIG,
+		    "%s: [releases] needs a brood.conf at the top of a git clone", b->file);
+		str_add(&f->hint,
+		    "in a monorepo, move the file to the top, and give each app a `directory`");
+		return -1;
+	}
+	if (pathcheck_conf(&b->store, b->conf, f) < 0)
+		return -1;
+	return b->live == 0 ? pathcheck_sockets(&b->store, b->conf, b->status, f) : 0;
+}
+
+/* release: the new one, or 0 before the build. */
+static int
+check_data(const struct built *b, unsigned release, struct failure *f)
+{
+	const struct conf_releases *section =
+	    built_section(b) ? built_section(b) : &b->conf->releases;
+
+	if (b->live != 0)
+		return datacheck_live(&b->store, section, b->live, f);
+	/* Only the build can show which untracked files are its output. */
+	if (!b->has_section || (release == 0 && section->build.len > 0))
+		return 0;
+	return datacheck_clone(&b->store, section, release, f);
+}
+
+static int
+build_and_deploy(struct built *b, unsigned was_live, struct failure *f)
+{
+	struct catalog_entry *entry;
+
+	(void)was_live;
+	/* The file may have changed during the wait for the lock. */
+	if (check_clone(b, f) < 0)
+		return f->exit_code;
+	/* This spares the user a long build. Without one, the second check comes soon enough. */
+	if ((!b->has_section || b->conf->releases.build.len > 0) && check_data(b, 0, f) < 0)
+		return f->exit_code;
+	if (!b->has_section) {
+		built_report(
+		    b, "brood.conf has no [releases], so the apps will run in %s", b->store.clone);
+		return hand_to_master(b, 0, false, f);
+	}
+	if (build_release(b, f) < 0)
+		return f->exit_code;
+	entry = catalog_last(&b->store.catalog);
+	if (check_data(b, entry->number, f) < 0)
+		return f->exit_code;
+	entry->state = CATALOG_DEPLOYING;
+	return store_write(&b->store, f) < 0 ? f->exit_code
+	                                     : hand_to_master(b, entry->number, false, f);
+}
+
+static void
+add_step(json_t *plan, const char *app, const char *action, const char *why)
+{
+	(void)json_array_append_new(plan, json_pack("{s:o, s:s, s:s, s:[]}", "app", json_shown(app),
+	                                      "action", action, "why", why, "keys"));
+}
+
+/* The master cannot plan for files that do not exist yet. */
+static json_t *
+make_plan(const struct built *b)
+{
+	const json_t *apps = json_object_get(b->status, "apps");
+	json_t *plan = json_array();
+
+	for (size_t i = 0; i < b->conf->apps_len; i++) {
+		const struct conf_app *app = b->conf->apps[i];
+		const json_t *running = target_find_app(b->status, app->name, NULL);
+
+		if (!running || strcmp(text_of(running, "state"), "resting") == 0)
+			add_step(plan, app->name, app->autostart ? "start" : "keep",
+			    app->autostart ? "not running" : "autostart = no leaves it stopped");
+		else if (app->is_service)
+			add_step(
+			    plan, app->name, "keep", "a service, unless its settings have changed");
+		else
+			add_step(plan, app->name, "reload", "new release");
+	}
+	for (size_t i = 0; i < json_array_size(apps); i++)
+		if (!conf_find_app(b->conf, text_of(json_array_get(apps, i), "name")))
+			add_step(plan, text_of(json_array_get(apps, i), "name"), "remove",
+			    "not in the configuration");
+	return plan;
+}
+
+static int
+print_plan(const struct built *b, struct failure *f)
+{
+	struct catalog_entry entry = {.number = store_next_number(&b->store)};
+	struct str name = {0};
+	json_t *result;
+
+	if (git_describe(b->store.clone, &entry, f) < 0)
+		return f->exit_code;
+	result = json_pack("{s:o, s:i}", "plan", make_plan(b), "release", (int)entry.number);
+	built_add_name(&name, &entry);
+	built_report(b, "would build %s in %s", str_text(&name),
+	    store_release_path(&b->store, entry.number).text);
+	for (size_t i = 0; i < b->conf->releases.build.len; i++)
+		built_report(b, "$ %s", b->conf->releases.build.items[i]);
+	apply_print_plan(b->cli, json_object_get(result, "plan"));
+	if (b->cli->json)
+		(void)cli_print_json(b->cli, result, false);
+	json_decref(result);
+	str_free(&name);
+	return CLI_OK;
+}
+
+int
+switch_deploy(struct built *b, struct failure *f)
+{
+	struct str text = {0};
+	int code;
+
+	if (check_clone(b, f) < 0)
+		return f->exit_code;
+	if (!b->cli->dry_run)
+		code = take_turn(b, build_and_deploy, f);
+	else if (check_data(b, 0, f) < 0)
+		code = f->exit_code;
+	else
+		code = b->has_section ? print_plan(b, f) : hand_to_master(b, 0, false, f);
+	if (f->exit_code) {
+		str_addf(&text, "not deployed: %s", str_text(&f->text));
+		str_free(&f->text);
+		f->text = text;
+	}
+	return code;
+}
+
+/* --- rollback ------------------------------------------------------------------------------- */
+
+/* In `deploy || rollback`, the refused deploy has already left the good release running. */
+static bool
+has_just_been_refused(const struct built *b)
+{
+	const struct catalog_entry *last = catalog_last(&b->store.catalog);
+	struct catalog_entry now = {0};
+	struct failure ignored = {0};
+	bool is_same = last->state == CATALOG_REFUSED &&
+	               git_describe(b->store.clone, &now, &ignored) == 0 &&
+	               strcmp(now.commit, last->commit) == 0 && now.is_edited == last->is_edited;
+
+	failure_done(&ignored);
+	return is_same;
+}
+
+/* Returns NULL with f. */
+static const struct catalog_entry *
+choose_previous(const struct built *b, unsigned was_live, struct failure *f)
+{
+	const struct catalog *c = &b->store.catalog;
+	const struct catalog_entry *live = catalog_find(c, b->live);
+	const struct catalog_entry *to = live ? catalog_find_previous(c, live) : NULL;
+
+	if (b->live != was_live)
+		(void)failure_set(f, CLI_BUSY,
+		    "not rolled back: another command has just moved the project from release %u to %u",
+		    was_live, b->live);
+	else if (!to)
+		(void)failure_set(f, CLI_FAILED,
+		    "there is no earlier release with other files than release %u", b->live);
+	else if (has_just_been_refused(b))
+		(void)failure_set(f, CLI_FAILED,
+		    "nothing to undo: release %u was refused, and release %u is still live; to leave that "
+		    "one too, run `brood rollback --to %u`",
+		    catalog_last(c)->number, b->live, to->number);
+	return f->exit_code ? NULL : to;
+}
+
+/* Returns NULL with f. */
+static const struct catalog_entry *
+choose_release(const struct built *b, unsigned was_live, struct failure *f)
+{
+	unsigned number = (unsigned)b->cli->release;
+	const struct catalog_entry *to = catalog_find(&b->store.catalog, number);
+
+	if (number == 0)
+		to = choose_previous(b, was_live, f);
+	else if (!to)
+		(void)failure_set(f, CLI_FAILED, "there is no release %u", number);
+	else if (!catalog_has_served(to))
+		(void)failure_set(f, CLI_FAILED, "release %u has never served", number);
+	if (!f->exit_code)
+		return to;
+	str_add(&f->hint, "`brood releases` lists them");
+	return NULL;
+}
+
+static void
+mention_written(const struct built *b)
+{
+	struct failure ignored = {0};
+	struct words written = {0};
+	struct str some = {0};
+
+	if (built_section(b))
+		(void)datacheck_list_written(
+		    &b->store, built_section(b), b->live, &written, &ignored);
+	datacheck_add_some(&some, &written);
+	if (written.len > 0)
+		cli_hint(b->cli, "warning: files written in %s stay there: %s",
+		    store_release_path(&b->store, b->live).text, str_text(&some));
+	failure_done(&ignored);
+	words_free(&written);
+	str_free(&some);
+}
+
+static int
+roll_back(struct built *b, unsigned was_live, struct failure *f)
+{
+	const struct catalog_entry *to = choose_release(b, was_live, f);
+	const struct conf_releases *today = b->live_conf ? &b->live_conf->releases : NULL;
+	struct str name = {0};
+
+	if (!to)
+		return f->exit_code;
+	/* A path may have become shared since that release was built. */
+	if (today && shared_find_unlinked(&b->store, today, to->number) &&
+	    (datacheck_link_places(&b->store, today, to->number, f) < 0 ||
+	        shared_link(&b->store, today, to->number, f) < 0))
+		return f->exit_code;
+	built_add_name(&name, to);
+	built_report(b, "rolling back to %s, with today's shared files", str_text(&name));
+	str_free(&name);
+	mention_written(b);
+	return hand_to_master(b, to->number, true, f);
+}
+
+int
+switch_rollback(struct built *b, struct failure *f)
+{
+	return take_turn(b, roll_back, f);
+}

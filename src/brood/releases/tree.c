@@ -1,0 +1,141 @@
+/*
+ * tree: works from directory descriptors, which is both safe and fast in a node_modules of 100,000 files.
+ */
+#include "brood/releases/tree.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "lib/util/str.h"
+
+/* Returns NULL with errno. */
+static DIR *
+open_directory(int parent, const char *name)
+{
+	int fd = openat(parent, name, TREE_OPEN_DIRECTORY);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+
+	if (!dir)
+		fd_close(&fd);
+	return dir;
+}
+
+/* Returns NULL at the end, where errno is 0 unless reading has failed. */
+static const struct dirent *
+next_entry(DIR *dir)
+{
+	const struct dirent *entry;
+
+	do {
+		errno = 0;
+		entry = readdir(dir);
+	} while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+	return entry;
+}
+
+struct walk {
+	tree_visit_fn visit;
+	void *arg;
+	struct str path;
+	bool has_ended;
+};
+
+static int
+walk_entry(struct walk *w, int parent, const char *name)
+{
+	size_t len = w->path.len;
+	const struct dirent *entry;
+	struct stat st;
+	DIR *dir;
+	int r = 0;
+
+	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	dir = S_ISDIR(st.st_mode) ? open_directory(parent, name) : NULL;
+	if (!dir && S_ISDIR(st.st_mode) && errno != EACCES)
+		return errno == ENOENT ? 0 : -errno;
+	if (!dir) {
+		if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+			w->has_ended = !w->visit(w->arg, str_text(&w->path), &st);
+		return 0;
+	}
+	while (r == 0 && !w->has_ended) {
+		entry = next_entry(dir);
+		if (!entry) {
+			r = -errno;
+			break;
+		}
+		w->path.len = len;
+		str_add(&w->path, len > 0 ? "/" : "");
+		str_add(&w->path, entry->d_name);
+		r = str_failed(&w->path) ? -ENOMEM : walk_entry(w, dirfd(dir), entry->d_name);
+	}
+	(void)closedir(dir);
+	return r;
+}
+
+int
+tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg)
+{
+	struct walk w = {.visit = visit, .arg = arg};
+	int fd = open(top, O_PATH | O_DIRECTORY | O_CLOEXEC), r;
+
+	if (fd < 0)
+		return errno == ENOENT ? 0 : -errno;
+	str_add(&w.path, start);
+	r = str_failed(&w.path) ? -ENOMEM : walk_entry(&w, fd, *start ? start : ".");
+	str_free(&w.path);
+	fd_close(&fd);
+	return r;
+}
+
+static int
+remove_entry(int parent, const char *name, dev_t device)
+{
+	const struct dirent *entry;
+	struct stat st;
+	DIR *dir;
+
+	if (unlinkat(parent, name, 0) == 0 || errno == ENOENT)
+		return 0;
+	if (errno != EISDIR || fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return -errno;
+	if (st.st_dev != device)
+		return -EBUSY;
+	/* Go makes its module cache read-only. Root needs no permission, and chmod would follow a link. */
+	if ((st.st_mode & S_IRWXU) != S_IRWXU && geteuid() != 0)
+		(void)fchmodat(parent, name, S_IRWXU, 0);
+	dir = open_directory(parent, name);
+	while (dir && (entry = next_entry(dir)))
+		(void)remove_entry(dirfd(dir), entry->d_name, device);
+	if (dir)
+		(void)closedir(dir);
+	return unlinkat(parent, name, AT_REMOVEDIR) == 0 || errno == ENOENT ? 0 : -errno;
+}
+
+int
+tree_remove(int parent, const char *name)
+{
+	struct stat st;
+
+	if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? 0 : -errno;
+	return remove_entry(parent, name, st.st_dev);
+}
+
+int
+tree_read_file(const char *path, struct str *out)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), r;
+	char buf[65536];
+	ssize_t n = -1;
+
+	while (fd >= 0 && (n = read(fd, buf, sizeof(buf))) > 0)
+		str_add_n(out, buf, (size_t)n);
+	r = n < 0 ? -errno : 0;
+	fd_close(&fd);
+	return str_failed(out) ? -ENOMEM : r;
+}

@@ -1,0 +1,28 @@
+/*
+ * tree: walks and removes directory trees. No function follows a symbolic link below the top, because root may be
+ * working in a directory that an app can write to.
+ */
+#ifndef BROOD_RELEASES_TREE_H
+#define BROOD_RELEASES_TREE_H
+
+#include <fcntl.h>
+#include <stdbool.h>
+#include <sys/stat.h>
+
+struct str;
+
+#define TREE_OPEN_DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+
+/* path is relative to the top. Returns false to end the walk. */
+typedef bool (*tree_visit_fn)(void *arg, const char *path, const struct stat *st);
+
+/* Calls visit for each regular file at or below top/start, and for each directory that cannot be read. start may be
+ * "". A file that vanishes is skipped, and so is a missing top. Returns 0 or a negative errno. */
+int tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg);
+/* Removes a file or a whole directory, even a read-only one. Leaves other file systems that are mounted in it.
+ * Returns 0, also if it does not exist, or a negative errno. */
+int tree_remove(int parent, const char *name);
+/* Appends a whole file. Returns 0 or a negative errno. */
+int tree_read_file(const char *path, struct str *out);
+
+#endif
