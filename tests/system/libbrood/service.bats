@@ -99,6 +99,7 @@ refuses() {
 		ask "$socket" /fail
 		retry_until 20 slot_is 0 .worker.beat.errors 1
 		slot_is 0 .worker.beat.requests 2
+		retry_until 20 app_is '.response_histogram.counts | add' 2
 		exec {socket}>&-
 		stop_master
 	done

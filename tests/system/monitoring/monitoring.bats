@@ -17,11 +17,16 @@ listen = 127.0.0.1:$HTTP
 END
 }
 
+scrapes_histogram() {
+	get /metrics "$HTTP" > "$T/metrics" && grep -q '^brood_app_response_seconds_count' "$T/metrics"
+}
+
 @test "promtool has nothing to say against the metrics" {
 	need promtool
 	start_master
 	retry_until 20 answers "$HTTP"
-	get /metrics "$HTTP" > "$T/metrics"
+	retry_until 20 answers "$(json_of '.apps[0].listeners[0].port' status)"
+	retry_until 20 scrapes_histogram
 	run -0 promtool check metrics < "$T/metrics"
 	[ -z "$output" ]
 }

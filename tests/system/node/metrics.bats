@@ -185,6 +185,58 @@ scraped() {
 	wait_master
 }
 
+# has_timed N [SECONDS]: N responses have been timed, or have taken at most that long
+has_timed() {
+	has_metric "brood_app_response_seconds_bucket{app=\"web\",le=\"${2:-+Inf}\"} $1"
+}
+
+@test "response times leave out health checks and event streams, and outlast a reload and an upgrade" {
+	H2_PORT=$PORT
+	free_port
+	COMMAND="node $TESTS_DIR/system/programs/timed.cjs" web "ready = http:/" "listen = 127.0.0.1:$PORT"
+	retry_until 20 has_counted 0 0
+	app_is .response_ms null
+	[[ $(ctl status; ctl metrics) != *@(p50|response_seconds_count)* ]]
+	get '/events?50'
+	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/events?50"
+	get '/after?300'
+	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/after?300"
+	retry_until 20 has_counted 4 0
+	retry_until 20 has_timed 2
+	has_timed 0 0.25
+	app_is '.response_ms | .p50 > 250 and .p95 >= .p50 and .p99 >= .p95' true
+	[[ $(ctl status) =~ response\ times:\ p50\ [0-9.]+m?s,\ p95 ]]
+	[[ $(ctl why web) == *'`brood profile web`'* ]]
+	get /
+	ctl reload web
+	retry_until 20 has_timed 3
+	ctl upgrade
+	has_timed 3
+	app_is '.response_ms.p99 > 250' true
+}
+
+is_waiting() {
+	ctl why web --json | json_holds .slowest_request.waiting
+}
+
+@test "a request whose client gave up is timed, but is not counted as answered" {
+	COMMAND="node $TESTS_DIR/system/programs/timed.cjs" web
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	printf 'GET /never HTTP/1.1\r\nHost: t\r\n\r\n' >&7
+	retry_until 20 is_waiting
+	exec 7>&-
+	retry_until 20 has_timed 1
+	has_timed 0 0.5
+	has_counted 0 0
+}
+
+@test "a libbrood worker reports response times" {
+	COMMAND=brood-hello web "ready = http:/healthz" "listen = 127.0.0.1:$PORT"
+	get '/io?ms=120'
+	retry_until 20 has_timed 1
+	has_timed 0 0.1
+}
+
 traffic() {
 	"$top_builddir/tests/bench/load" -p "$PORT" -r 100 -d 0 -t 60000 > /dev/null 3>&- &
 	PIDS+=("$!")
