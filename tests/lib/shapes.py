@@ -259,6 +259,9 @@ SHAPES = {
             "skipped?": COUNT,
             "instance?": TEXT},
     "event": EVENT,
+    "releases": {"releases": List({
+        "release": COUNT, "commit": maybe(TEXT), "edited": BOOL, "time": TIME, "written": List(TEXT),
+        "state": one_of("live served rolled_back refused failed building deploying")})},
     "history": {"instance": TEXT, "history": List({
         "id": COUNT, "time": TIME, "uid?": COUNT, "user?": TEXT, "signal?": TEXT, "app?": TEXT,
         "command": one_of("deploy apply reload restart start rollback"),

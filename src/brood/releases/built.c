@@ -162,6 +162,19 @@ ask_saved(struct built *b, struct failure *f)
 	return r;
 }
 
+/* Only a command that changes the store depends on it. A damaged catalog must not prevent a restart. */
+static int
+read_catalog(struct built *b, struct failure *f)
+{
+	if (store_read(&b->store, f) == 0)
+		return 0;
+	if (b->store.lock_fd >= 0)
+		return -1;
+	catalog_done(&b->store.catalog);
+	failure_done(f);
+	return 0;
+}
+
 int
 built_update(struct built *b, struct failure *f)
 {
@@ -169,7 +182,7 @@ built_update(struct built *b, struct failure *f)
 	struct str file = {0};
 
 	load_clone_conf(b);
-	if (store_read(&b->store, f) < 0 || ask_master(b, f) < 0)
+	if (read_catalog(b, f) < 0 || ask_master(b, f) < 0)
 		return -1;
 	if (!b->status && ask_saved(b, f) < 0)
 		return -1;

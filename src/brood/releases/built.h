@@ -37,7 +37,8 @@ struct built {
 /* Returns true if the target's project has [releases] or a store. Call built_done() in either case. */
 bool built_open(struct built *b, const struct cli *cli, struct target *t);
 void built_done(struct built *b);
-/* Reads the clone's file and the catalog again, and asks the master. Returns 0, or -1 with f. */
+/* Reads the clone's file and the catalog again, and asks the master. Without the lock, a catalog that cannot be
+ * read counts as empty. Returns 0, or -1 with f. */
 int built_update(struct built *b, struct failure *f);
 /* The same, once the master is no longer busy. */
 int built_await_idle(struct built *b, struct failure *f);

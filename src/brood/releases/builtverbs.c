@@ -113,9 +113,9 @@ on_start(struct built *b, struct failure *f)
 {
 	struct failure ignored = {0};
 
-	if (b->live == 0 && !b->status)
+	if (b->live == 0 && !b->status && !b->target->instance.client)
 		return switch_deploy(b, f);
-	if (b->live != 0 && built_differs(b, &ignored) > 0)
+	if (catalog_find(&b->store.catalog, b->live) && built_differs(b, &ignored) > 0)
 		cli_hint(b->cli, "(staying on release %u; `brood deploy` builds the changes in %s)",
 		    b->live, b->store.clone);
 	failure_done(&ignored);

@@ -63,12 +63,12 @@ add_to_table(struct table *tb, const struct row *row)
 }
 
 static int
-print_releases(const struct built *b, struct failure *f)
+print_releases(struct built *b, struct failure *f)
 {
 	struct table *tb = table_new(&b->cli->term, columns, sizeof(columns) / sizeof(*columns));
 	json_t *result = json_pack("{s:[]}", "releases");
 	const struct catalog *c = &b->store.catalog;
-	int r = 0;
+	int r = store_read(&b->store, f);
 
 	for (size_t i = 0; r == 0 && i < c->len; i++) {
 		struct row row = {

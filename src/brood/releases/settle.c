@@ -27,17 +27,39 @@
 #define CHILD_WAIT_FD 4
 #define FDS_CLOSED    1024 /* without close_range(2) */
 
+/* A user who needed the space may have deleted some. A rollback must not choose those. */
+static bool
+forget_missing(struct built *b)
+{
+	struct catalog *c = &b->store.catalog;
+	bool has_changed = false;
+
+	for (size_t i = 0; i < c->len; i++) {
+		struct catalog_entry *e = &c->entries[i];
+
+		if (!catalog_has_served(e) || e->number == b->live)
+			continue;
+		if (access(store_release_path(&b->store, e->number).text, F_OK) < 0 &&
+		    errno == ENOENT) {
+			e->state = CATALOG_FAILED;
+			has_changed = true;
+		}
+	}
+	return has_changed;
+}
+
 static int
 record_outcome(struct built *b, struct failure *f)
 {
 	/* `brood run` runs the clone in spite of the section, and must not take the link away. */
 	bool moves_link = b->status && (b->live != 0 || !b->has_section);
+	bool has_changed;
 
 	if (moves_link && store_set_current(&b->store, b->live, f) < 0)
 		return -1;
-	return catalog_settle(&b->store.catalog, b->status ? b->live : 0)
-	           ? store_write(&b->store, f)
-	           : 0;
+	has_changed = catalog_settle(&b->store.catalog, b->status ? b->live : 0);
+	has_changed |= forget_missing(b);
+	return has_changed ? store_write(&b->store, f) : 0;
 }
 
 /* --- pruning -------------------------------------------------------------------------------- */
