@@ -12,6 +12,7 @@
 #include "brood/releases/switch.h"
 #include "brood/target/resolve.h"
 #include "lib/conf/conf.h"
+#include "lib/util/units.h"
 
 #define GO_ON (-1) /* in place of an exit code: the verb's own handler takes over */
 
@@ -164,13 +165,16 @@ builtverbs_check(const struct cli *cli, struct target *t, int *ret_code)
 static int
 on_rollback(struct built *b, struct failure *f)
 {
+	const char *name = b->target->name;
+
 	if (b->live == 0)
 		return GO_ON;
+	if (names_app(b) && units_parse_uint(name, CATALOG_NUMBER_MAX, &(uint64_t){0}) == 0)
+		return failure_set(
+		    f, CLI_USAGE, "to go to release %s, run `brood rollback --to %s`", name, name);
 	if (names_app(b))
 		return failure_set(f, CLI_USAGE,
-		    "all apps share one release; run `brood rollback` without \"%s\"%s",
-		    b->target->name,
-		    strspn(b->target->name, "0123456789") > 0 ? ", or with --to N" : "");
+		    "all apps share one release; run `brood rollback` without \"%s\"", name);
 	/* The master cancels what it is doing, and the deploy that holds the lock records that. */
 	if (b->is_busy && b->cli->release == 0)
 		return GO_ON;

@@ -70,6 +70,19 @@ struct use {
 	bool is_found;
 };
 
+/* The master's helpers stay in the release that it started in, but need none of its files. */
+static bool
+is_helper(pid_t pid)
+{
+	char path[64], program[PATH_MAX] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+	if (readlink(path, program, sizeof(program) - 1) < 0)
+		return false;
+	return word_begins(path_base(program), "broodd") ||
+	       word_begins(path_base(program), "brood-httpd");
+}
+
 static void
 note_process(void *arg, pid_t pid)
 {
@@ -80,7 +93,8 @@ note_process(void *arg, pid_t pid)
 		char path[64];
 
 		(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, *link);
-		use->is_found = store_release_of(use->store, path) == use->release;
+		use->is_found =
+		    store_release_of(use->store, path) == use->release && !is_helper(pid);
 	}
 }
 

@@ -246,6 +246,10 @@ gate() {
 	deploy_version cedar
 	deploy_version dune
 	retry_until 20 releases_are "1 served, 3 served, 4 live"
+	touch "$T/go"
+	retry_until 20 ended "$SPAWNED"
+	deploy_version elm
+	retry_until 20 releases_are "4 served, 5 live"
 }
 
 @test "commands reach the project from its releases and from elsewhere, and a second clone has its own name" {
@@ -270,6 +274,22 @@ gate() {
 	brood upgrade
 	(cd / && brood rollback -i brood)
 	runs cedar
+}
+
+@test "a master that a service manager starts in current takes later releases" {
+	project '[releases]'
+	deploy_version amber
+	brood shutdown
+	spawn env -C "$STORE/current" -u PWD broodd -c brood.conf
+	retry_until 20 all_ready
+	version birch 'exit 3'
+	run -1 brood deploy
+	deploy_version cedar
+	runs cedar
+	[ "$(brood pid)" = "$SPAWNED" ]
+	rm -r "$STORE/releases/1"
+	run -1 brood rollback
+	[[ $output == *"no earlier release"* ]]
 }
 
 @test "what would defeat releases is refused before anything is built" {
