@@ -17,6 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 #include "lib/util/quote.h"
 #include "lib/util/replace.h"
 #include "lib/util/units.h"
@@ -292,6 +293,16 @@ add_foreground(struct str *out, const struct saved *s)
 	char **words;
 	size_t n, at;
 
+	/* The release itself will be pruned. */
+	if (s->is_file && s->directory && project_is_built(s->directory)) {
+		char *current = project_find_current(s->directory);
+
+		str_add(out, "env -C ");
+		add_shell_word(out, current ? current : s->directory, false);
+		str_add(out, " broodd -c brood.conf");
+		mem_free(current);
+		return;
+	}
 	if (s->is_file) {
 		str_add(out, "broodd -c ");
 		add_shell_word(out, s->command, false);
