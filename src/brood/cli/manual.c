@@ -1,17 +1,20 @@
 /*
- * manual: finds the text that the build rendered from man/, and prints a page or one key's entry.
+ * manual: finds the text that the build rendered from man/, and prints a page, a section or one key's entry.
  */
 #include "brood/cli/manual.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "lib/client/sibling.h"
 
 #define ENTRY_INDENT 5 /* mandoc's left margin, where the heading of a key starts */
+#define PART_INDENT  3 /* of a subsection's heading; a section's has none */
 
 /* Opens the page PREFIXNAME, in whichever section it is. */
 static FILE *
@@ -30,15 +33,23 @@ open_page(const char *dir, const char *prefix, const char *name)
 	return page;
 }
 
-static bool
-show_page(const char *dir, const char *topic)
+static FILE *
+find_page(const char *dir, const char *topic)
 {
 	static const char *const prefixes[] = {"", "brood-", "brood."};
 	FILE *page = NULL;
-	int c;
 
 	for (size_t i = 0; !page && i < sizeof(prefixes) / sizeof(*prefixes); i++)
 		page = open_page(dir, prefixes[i], topic);
+	return page;
+}
+
+static bool
+show_page(const char *dir, const char *topic)
+{
+	FILE *page = find_page(dir, topic);
+	int c;
+
 	if (!page)
 		return false;
 	if (isatty(STDOUT_FILENO) && dup2(fileno(page), STDIN_FILENO) >= 0)
@@ -87,6 +98,73 @@ show_key(const char *dir, const char *key)
 	return found;
 }
 
+/* Returns true if the heading has the word, in the singular or the plural. */
+static bool
+has_word(const char *heading, const char *word)
+{
+	size_t len = strlen(word);
+
+	len -= len > 3 && tolower((unsigned char)word[len - 1]) == 's';
+	for (const char *at = heading; len > 0 && *at; at++) {
+		const char *end;
+
+		if ((at > heading && isalnum((unsigned char)at[-1])) ||
+		    strncasecmp(at, word, len) != 0)
+			continue;
+		end = at + len + (tolower((unsigned char)at[len]) == 's');
+		if (!isalnum((unsigned char)*end))
+			return true;
+	}
+	return false;
+}
+
+/* Prints the page's first section whose heading has the word, unless *found is set. Only names any others. */
+static void
+show_sections_of(FILE *page, const char *name, const char *word, bool *found)
+{
+	size_t shown_indent = 0;
+	bool is_shown = false;
+	char line[512];
+
+	/* The first line is the page's title. */
+	for (bool is_title = true; fgets(line, sizeof(line), page); is_title = false) {
+		size_t indent = strspn(line, " ");
+		bool is_heading = !is_title && indent <= PART_INDENT && line[indent] != '\n';
+
+		if (is_heading && indent <= shown_indent)
+			is_shown = false;
+		if (is_heading && !is_shown && has_word(line, word)) {
+			is_shown = !*found;
+			shown_indent = indent;
+			*found = true;
+			printf("%s `brood help %s`: %s", is_shown ? "From" : "See also", name,
+			    line + indent);
+		} else if (is_shown) {
+			(void)fputs(line, stdout);
+		}
+	}
+}
+
+static bool
+show_sections(const char *dir, const char *word)
+{
+	/* Instructions come before references. */
+	static const char *const names[] = {"howto", "troubleshooting", "hosts", "brood-deploy",
+	    "health", "security", "from-pm2", "from-supervisord", "brood-import", "tutorial",
+	    "httpd", "brood", "conf", "broodd", "internals"};
+	bool found = false;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		FILE *page = find_page(dir, names[i]);
+
+		if (!page)
+			continue;
+		show_sections_of(page, names[i], word, &found);
+		(void)fclose(page);
+	}
+	return found;
+}
+
 bool
 manual_show(const char *topic)
 {
@@ -99,7 +177,7 @@ manual_show(const char *topic)
 	if (dir && strncmp(topic, "conf.", 5) == 0)
 		found = show_key(dir, topic + 5);
 	else if (dir && !strchr(topic, '/'))
-		found = show_page(dir, topic) || show_key(dir, topic);
+		found = show_page(dir, topic) || show_key(dir, topic) || show_sections(dir, topic);
 	free(dir);
 	return found;
 }

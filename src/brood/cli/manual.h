@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 /* Shows the manual ("howto", "brood.conf") or the configuration key ("workers", "conf.restart") that
- * `topic` names. If standard output is a terminal, a manual goes through a pager, which replaces this
+ * `topic` names, or else the section that has it in its heading ("nginx"). If standard output is a terminal, a manual goes through a pager, which replaces this
  * process. Returns false, having printed nothing, if there is no such topic or no manual is installed. */
 bool manual_show(const char *topic);
 

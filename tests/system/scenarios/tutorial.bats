@@ -143,6 +143,17 @@ enter_sandbox() {
 	run -64 brood help ../man/brood
 }
 
+@test "brood help finds a section by a word of its heading" {
+	run -0 brood help nginx
+	[[ ${lines[0]} == 'From `brood help howto`: '*NGINX ]]
+	[[ $output == *proxy_pass* && $output != *'RUN A CRON JOB'* ]]
+	run -0 brood help boot
+	[[ ${lines[0]} == From*BOOT* && $output == *'brood enable'* ]]
+	run -0 brood help secrets
+	[[ ${lines[0]} == From*SECRET* ]]
+	run -64 brood help ngin
+}
+
 @test "brood help shows the entries of a key, and only those" {
 	run -0 brood help max_memory
 	[[ $output == *"max_memory = 600M"*"memory limit"* && $output != *"max_lifetime = "* ]]
