@@ -98,11 +98,31 @@ needles_of_pattern(const char *pattern)
 	return (struct needles){0};
 }
 
+/* Like strstr(), but it looks next for the byte that has just been missing. So it soon settles on a byte that is
+ * rare in this text, and strchr() skips the rest. */
+static bool
+contains(const char *text, const char *needle)
+{
+	size_t len = strlen(needle), rare = 0;
+
+	for (; strnlen(text, len) == len; text++) {
+		text = strchr(text + rare, needle[rare]);
+		if (!text)
+			return false;
+		text -= rare;
+		for (rare = 0; rare < len && text[rare] == needle[rare];)
+			rare++;
+		if (rare == len)
+			return true;
+	}
+	return false;
+}
+
 bool
 needles_may_match(const struct needles *n, const char *text)
 {
 	for (size_t i = 0; i < n->len; i++)
-		if (strstr(text, n->items[i]))
+		if (contains(text, n->items[i]))
 			return true;
 	return n->len == 0;
 }

@@ -98,9 +98,10 @@ find_exception_class(const char *line)
 {
 	static const char *const suffixes[] = {"Error", "Exception"};
 	static const char *const separators[] = {": ", " [", " (", " - ", NULL};
+	const char *first = strchr(line, 'E');
 
-	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
-		for (const char *at = line; (at = strstr(at, suffixes[i])); at++) {
+	for (size_t i = 0; first && i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+		for (const char *at = first; (at = strstr(at, suffixes[i])); at++) {
 			const char *name = at, *rest = at + strlen(suffixes[i]);
 
 			while (name > line && strchr(NAME_CHARS, name[-1]))
@@ -154,8 +155,13 @@ reports_exception(const char *line)
 	static const char *const prefixes[] = {"Exception in thread ", "Unhandled exception",
 	    "panic: ", "fatal error: ", "FATAL ERROR: ", "! Unable to load application: ", NULL};
 
-	return begins_with_any(line, prefixes) || has_ruby_location(line) || has_ruby_class(line) ||
-	       strstr(line, "http: panic serving ") || strstr(line, " Rack app (");
+	if (begins_with_any(line, prefixes))
+		return true;
+	/* Most lines are ruled out by a search for one character, which is much faster. */
+	if (strchr(line, '(') && strstr(line, " Rack app ("))
+		return true;
+	return strchr(line, ':') && (has_ruby_location(line) || has_ruby_class(line) ||
+	                                strstr(line, "http: panic serving "));
 }
 
 static enum backtrace_line

@@ -39,7 +39,7 @@ static const struct {
 static bool
 is_letter(char c)
 {
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+	return (unsigned char)((c | 0x20) - 'a') < 26;
 }
 
 static int
@@ -116,6 +116,12 @@ linelevel_find(const char *text, size_t len)
 	for (const char *at = text; at < head; at += n) {
 		int level;
 
+		if (!is_letter(*at) && *at != '\033') {
+			n = 1;
+			before = *at;
+			is_first = false;
+			continue;
+		}
 		n = *at == '\033' ? colour_length(at, (size_t)(end - at)) : 0;
 		if (n > 0)
 			continue;
