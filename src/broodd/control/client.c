@@ -60,6 +60,7 @@ client_drop(struct client *c)
 	waiters_free(c);
 	asks_free(c);
 	attach_end(c);
+	follow_end_run(c);
 	c->logs.on = c->events.on = false;
 	mem_free(c->logs.gaps);
 	c->logs.gaps = NULL;
@@ -229,6 +230,7 @@ static void
 client_flush(struct client *c)
 {
 	c->touched = false;
+	follow_end_run(c);
 	/* If memory was short for an answer, close the connection: otherwise the client would wait
 	 * for ever. */
 	if (str_failed(&c->out) || !client_write(c) || c->out.len > CLIENT_OUT_BYTES) {

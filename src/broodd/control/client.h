@@ -63,6 +63,8 @@ struct follow {
 	char app[49];			/* "" = all */
 	int slot;			/* -1 = all */
 	bool color;			/* logs: lines keep their colours */
+	bool join;			/* logs: lines that came together share a notification */
+	struct follow_run *run;		/* with join: those that are not in `out` yet (follow.c); or NULL */
 	uint64_t lost;			/* lines that did not fit, not reported yet */
 	struct follow_gap *gaps;	/* logs: those lines by app (follow.c); mem_free() */
 	size_t gaps_len;
@@ -161,6 +163,8 @@ void follow_on_event(struct client *c, const struct journal_event *e, const json
 void follow_tell_lost(struct client *c);
 /* Does that for lost lines even if c has no room, because another master would not know of them. */
 void follow_catch_up(struct client *c);
+/* Appends the joined lines that are waiting for more. */
+void follow_end_run(struct client *c);
 /* At the master's exit: shortens a follower's unsent output, so that its socket can take all of it. What is left out
  * is reported as lost. */
 void follow_wind_up(struct client *c);

@@ -425,6 +425,7 @@ static const struct field client_fields[] = {
     FOLLOW("logs_app", logs.app, FIELD_TEXT),
     FOLLOW("logs_slot", logs.slot, FIELD_INT),
     FOLLOW("logs_color", logs.color, FIELD_BOOL),
+    FOLLOW("logs_join", logs.join, FIELD_BOOL),
     FOLLOW("events", events.on, FIELD_BOOL),
     FOLLOW("events_app", events.app, FIELD_TEXT),
     FOLLOW("events_slot", events.slot, FIELD_INT),

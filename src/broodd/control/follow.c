@@ -31,6 +31,15 @@
 
 /* At the master's exit, a follower gets this much of its unsent output, and as much of the newest lines. */
 #define LAST_BYTES (64 * 1024)
+#define RUN_BYTES  (16 * 1024) /* after this much, joined lines begin a new notification */
+
+/* Consecutive lines of one worker that differ only in their text. */
+struct follow_run {
+	char app[49];
+	struct line_record first; /* without its text */
+	uint64_t len;
+	struct str text; /* as a client gets it, with a newline between two lines */
+};
 
 /* The lines of one app that a follower has lost since it was last told. */
 struct follow_gap {
@@ -54,6 +63,7 @@ follow_start(struct follow *f, const struct ctl_plan *plan)
 	f->on = true;
 	f->slot = plan->slot;
 	f->color = plan->color;
+	f->join = plan->join;
 	(void)snprintf(f->app, sizeof(f->app), "%s", plan->app);
 }
 
@@ -71,22 +81,80 @@ follow_add(struct client *c, const char *method, json_t *params)
 }
 
 static json_t *
-line_to_json(const char *app, const struct line_record *rec, bool color)
+text_to_json(const char *app, const struct line_record *rec, const struct str *text)
 {
-	struct str line = {0};
 	char time[25];
 	json_t *json;
 
 	clock_format_wall(rec->wall_ms, time);
-	colour_add(&line, rec->text, rec->len, color);
 	json = json_pack("{s:I, s:s, s:s, s:i, s:i, s:i, s:s, s:s, s:b}", "seq",
 	    (json_int_t)rec->seq, "time", time, "app", app, "slot", (int)rec->slot, "pid",
 	    (int)rec->pid, "generation", (int)rec->generation, "stream",
-	    rec->is_stderr ? "err" : "out", "line", str_text(&line), "partial", (int)rec->partial);
+	    rec->is_stderr ? "err" : "out", "line", str_text(text), "partial", (int)rec->partial);
 	if (rec->skipped > 0)
 		(void)json_object_set_new(json, "skipped", json_integer(rec->skipped));
+	return json;
+}
+
+static json_t *
+line_to_json(const char *app, const struct line_record *rec, bool color)
+{
+	struct str line = {0};
+	json_t *json;
+
+	colour_add(&line, rec->text, rec->len, color);
+	json = text_to_json(app, rec, &line);
 	str_free(&line);
 	return json;
+}
+
+void
+follow_end_run(struct client *c)
+{
+	struct follow_run *run = c->logs.run;
+	json_t *json;
+
+	if (!run)
+		return;
+	json = text_to_json(run->app, &run->first, &run->text);
+	c->out.failed |= !json || str_failed(&run->text);
+	rpc_add_notification(&c->out, "log", json);
+	str_free(&run->text);
+	mem_free(run);
+	c->logs.run = NULL;
+}
+
+static bool
+continues_run(const struct follow_run *run, const struct line_record *rec)
+{
+	const struct line_record *first = &run->first;
+
+	return rec->pid == first->pid && rec->seq == first->seq + run->len &&
+	       rec->wall_ms == first->wall_ms && rec->is_stderr == first->is_stderr &&
+	       rec->partial == first->partial && rec->skipped == 0 && first->skipped == 0 &&
+	       run->text.len < RUN_BYTES;
+}
+
+/* Returns false without memory. */
+static bool
+join_line(struct client *c, const char *app, const struct line_record *rec)
+{
+	struct follow *f = &c->logs;
+
+	if (f->run && continues_run(f->run, rec)) {
+		str_add(&f->run->text, "\n");
+	} else {
+		follow_end_run(c);
+		f->run = mem_calloc(1, sizeof(*f->run));
+		if (!f->run)
+			return false;
+		f->run->first = *rec;
+		(void)snprintf(f->run->app, sizeof(f->run->app), "%s", app);
+		client_touch(c);
+	}
+	colour_add(&f->run->text, rec->text, rec->len, f->color);
+	f->run->len++;
+	return true;
 }
 
 static struct follow_gap *
@@ -145,6 +213,8 @@ on_line(void *arg, const char *app, const struct line_record *rec)
 			lose_line(&c->logs, app, rec);
 			continue;
 		}
+		if (c->logs.join && join_line(c, app, rec))
+			continue;
 		line = &lines[c->logs.color];
 		if (!*line)
 			*line = line_to_json(app, rec, c->logs.color);
@@ -480,6 +550,7 @@ catch_up(struct client *c, size_t room)
 	struct str lines = {0};
 	size_t sent;
 
+	follow_end_run(c);
 	if (f->lost == 0)
 		return;
 	history_collect(&h, c->control->loop, f->app, f->slot, f->lost);
@@ -531,24 +602,27 @@ close_gap(struct client *c)
 	c->logs.lost = c->logs.gaps_len = 0;
 }
 
-/* Counts the result of line_to_json() as lost. Returns false if line is something else. */
+/* Counts the result of text_to_json() as lost. Returns false if line is something else. */
 static bool
 lose_queued_line(struct follow *f, json_t *line)
 {
-	const char *app, *stream, *time, *fraction;
+	const char *app, *stream, *time, *fraction, *text;
+	struct line_record rec;
 	struct tm tm = {0};
 	json_int_t seq;
 
-	if (json_unpack(line, "{s:I, s:s, s:s, s:s}", "seq", &seq, "time", &time, "app", &app,
-	        "stream", &stream) < 0)
+	if (json_unpack(line, "{s:I, s:s, s:s, s:s, s:s}", "seq", &seq, "time", &time, "app", &app,
+	        "stream", &stream, "line", &text) < 0)
 		return false;
 	fraction = strptime(time, "%Y-%m-%dT%H:%M:%S.", &tm);
 	if (!fraction)
 		return false;
-	lose_line(f, app,
-	    &(struct line_record){.seq = (uint64_t)seq,
-	        .wall_ms = (uint64_t)timegm(&tm) * 1000 + strtoul(fraction, NULL, 10),
-	        .is_stderr = strcmp(stream, "err") == 0});
+	rec = (struct line_record){.seq = (uint64_t)seq,
+	    .wall_ms = (uint64_t)timegm(&tm) * 1000 + strtoul(fraction, NULL, 10),
+	    .is_stderr = strcmp(stream, "err") == 0};
+	lose_line(f, app, &rec);
+	for (; (text = strchr(text, '\n')); text++)
+		lose_line(f, app, &rec);
 	return true;
 }
 
@@ -602,6 +676,7 @@ follow_wind_up(struct client *c)
 
 	if ((!c->logs.on && !c->events.on) || str_failed(&c->out))
 		return;
+	follow_end_run(c);
 	if (c->out.len > LAST_BYTES)
 		take_back_queue(c);
 	catch_up(c, LAST_BYTES);
@@ -617,6 +692,7 @@ follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	struct history h = {0};
 	size_t n = (size_t)plan->lines, sent;
 
+	follow_end_run(c);
 	history_collect(&h, l, plan->app, plan->slot, n);
 	sent = history_write(&h, n, CLIENT_FOLLOW_BYTES, plan->color, &c->out);
 	mem_free(h.lines);

@@ -219,12 +219,16 @@ ends_with() {
 	[[ $(tail -n 1 "$T/$1" 2> /dev/null) == *"$2" ]]
 }
 
+# 30,000 such lines are more than the master queues for a follower.
+PADDING=........................................
+WIDE_SEQ="seq -f \"$PADDING %.0f\""
+
 @test "without a log file, a slow follower sees the end of a burst, and how many lines it missed" {
 	local follower lost
 
 	write_conf << END
 [app:web]
-command = sh -c 'while [ ! -e go ]; do echo wait; sleep 0.05; done; seq 50000; echo the end; exec sleep 1000'
+command = sh -c 'while [ ! -e go ]; do echo wait; sleep 0.05; done; $WIDE_SEQ 50000; echo the end; exec sleep 1000'
 workers = 1
 listen = none
 log = none
@@ -282,10 +286,10 @@ end_followers() {
 
 @test "a slow follower reads what it missed from the files, in every format and through rotation" {
 	{
-		add_burst text 'seq 60000' "log = file:$T/shared.log"
-		add_burst json 'seq 60000' "log = file:$T/shared.log" 'log_lines = json'
-		add_burst raw 'seq 60000' "log = file:$T/raw.log" 'log_lines = raw' 'log_rotate = 64K'
-		add_burst gzip 'seq 60000' "log = file:$T/gzip.log" 'log_rotate = 500K'
+		add_burst text "$WIDE_SEQ 60000" "log = file:$T/shared.log"
+		add_burst json "$WIDE_SEQ 60000" "log = file:$T/shared.log" 'log_lines = json'
+		add_burst raw "$WIDE_SEQ 60000" "log = file:$T/raw.log" 'log_lines = raw' 'log_rotate = 500K'
+		add_burst gzip "$WIDE_SEQ 60000" "log = file:$T/gzip.log" 'log_rotate = 1M'
 	} | write_conf
 	start_master
 	for app in text json raw gzip; do
@@ -299,18 +303,18 @@ end_followers() {
 		diff <(grep "^$app.0 " all | numbers) <(echo waiting; seq 60000)
 	done
 	retry_until 60 has_lines found 61
-	diff <(jq -r .line found) <(echo waiting; seq 1000 1000 60000)
+	diff <(jq -r .line found | numbers) <(echo waiting; seq 1000 1000 60000)
 	end_followers
 }
 
 @test "a slow follower misses no error among identical lines, or in a file that was quiet" {
-	local same='for i in $(seq 30); do yes ok | head -n 2000; echo "ERROR $i"; done'
+	local same='for i in $(seq 30); do yes ok, as every line before and after it | head -n 2000; echo "ERROR $i"; done'
 
 	printf 'old\n' > "$T/split.err.log"
 	{
 		add_burst text "$same" "log = file:$T/text.log"
 		add_burst raw "$same" "log = file:$T/raw.log" 'log_lines = raw'
-		add_burst split 'seq 30000; seq -f "ERROR %g" 30 >&2; sleep 0.2; seq 30001 60000' \
+		add_burst split "$WIDE_SEQ 30000; seq -f 'ERROR %g' 30 >&2; sleep 0.2; $WIDE_SEQ 30001 60000" \
 			"log = file:$T/split.log" "log_err = file:$T/split.err.log" 'log_lines = raw'
 	} | write_conf
 	start_master
@@ -328,7 +332,7 @@ end_followers() {
 }
 
 @test "a follower that has fallen behind loses nothing to an upgrade" {
-	add_burst web 'seq 30000' "log = file:$T/web.log" | write_conf
+	add_burst web "$WIDE_SEQ 30000" "log = file:$T/web.log" | write_conf
 	start_master
 	follow_late out web
 	touch go
@@ -342,9 +346,9 @@ end_followers() {
 
 @test "a follower that is behind at the master's exit reads the rest from the files, or counts it" {
 	{
-		add_burst text 'seq 30000' "log = file:$T/text.log"
-		add_burst raw 'seq 30000' "log = file:$T/raw.log" 'log_lines = raw'
-		add_burst none 'seq 30000' 'log = none'
+		add_burst text "$WIDE_SEQ 30000" "log = file:$T/text.log"
+		add_burst raw "$WIDE_SEQ 30000" "log = file:$T/raw.log" 'log_lines = raw'
+		add_burst none "$WIDE_SEQ 30000" 'log = none'
 	} | write_conf
 	start_master
 	for app in text raw none; do
