@@ -35,6 +35,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/evidence.h \
 	src/broodd/core/life/health.c \
 	src/broodd/core/life/health.h \
+	src/broodd/core/life/heapdump.c \
+	src/broodd/core/life/heapdump.h \
 	src/broodd/core/life/leave.c \
 	src/broodd/core/life/leave.h \
 	src/broodd/core/life/oom.c \
