@@ -15,6 +15,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
+#define ARGS_MAX      5
 #define NOT_FOUND     127
 #define COMPLAINT_MAX 2048
 
@@ -36,12 +37,13 @@ execute_git(const void *argv)
 	return NOT_FOUND;
 }
 
-/* args has up to four words. Exit code 1 is an answer, not an error: it means "no". */
+/* The unused items of args are NULL. Exit code 1 is an answer, not an error: it means "no". */
 static int
-run_git(const char *clone, const char *const args[static 4], struct str *out, struct failure *f)
+run_git(
+    const char *clone, const char *const args[static ARGS_MAX], struct str *out, struct failure *f)
 {
-	const char *const argv[] = {
-	    "git", "--no-optional-locks", "-C", clone, args[0], args[1], args[2], args[3], NULL};
+	const char *const argv[] = {"git", "--no-optional-locks", "-C", clone, args[0], args[1],
+	    args[2], args[3], args[4], NULL};
 	struct str complaint = {0};
 	int code = capture_run(&(struct capture){.run = execute_git,
 	    .arg = argv,
@@ -63,8 +65,8 @@ run_git(const char *clone, const char *const args[static 4], struct str *out, st
 }
 
 static int
-list_paths(
-    const char *clone, const char *const args[static 4], struct words *out, struct failure *f)
+list_paths(const char *clone, const char *const args[static ARGS_MAX], struct words *out,
+    struct failure *f)
 {
 	struct str text = {0};
 	int r = run_git(clone, args, &text, f);
@@ -79,26 +81,63 @@ int
 git_list_tracked(const char *clone, struct words *out, struct failure *f)
 {
 	return list_paths(
-	    clone, (const char *[4]){"ls-files", "-z", "--recurse-submodules"}, out, f);
+	    clone, (const char *[ARGS_MAX]){"ls-files", "-z", "--recurse-submodules"}, out, f);
 }
 
+/* inner: the path of a submodule with a slash, or "". */
+static int
+list_untracked_in(const char *clone, const char *inner, struct words *out, struct failure *f)
+{
+	static const char *const args[ARGS_MAX] = {"ls-files", "-z", "--others", "--directory"};
+	struct words found = {0};
+	struct str path = {0};
+	int r;
+
+	str_addf(&path, "%s/%s", clone, inner);
+	r = list_paths(str_text(&path), args, &found, f);
+	for (size_t i = 0; r == 0 && i < found.len; i++) {
+		str_reset(&path);
+		str_addf(&path, "%s%s", inner, found.items[i]);
+		words_add(out, str_text(&path));
+	}
+	if (str_failed(&path) || out->failed)
+		r = failure_set(f, CLI_SYSTEM, "out of memory");
+	words_free(&found);
+	str_free(&path);
+	return r;
+}
+
+/* --others does not work with --recurse-submodules. */
 int
 git_list_untracked(const char *clone, struct words *out, struct failure *f)
 {
-	return list_paths(
-	    clone, (const char *[4]){"ls-files", "-z", "--others", "--directory"}, out, f);
+	static const char *const args[ARGS_MAX] = {
+	    "submodule", "--quiet", "foreach", "--recursive", "printf '%s/\\0' \"$displaypath\""};
+	struct words submodules = {0};
+	struct str file = {0};
+	int r = list_untracked_in(clone, "", out, f);
+
+	str_addf(&file, "%s/.gitmodules", clone);
+	if (r == 0 && access(str_text(&file), F_OK) == 0)
+		r = list_paths(clone, args, &submodules, f);
+	for (size_t i = 0; r == 0 && i < submodules.len; i++)
+		r = list_untracked_in(clone, submodules.items[i], out, f);
+	words_free(&submodules);
+	str_free(&file);
+	return r;
 }
 
 int
 git_describe(const char *clone, struct catalog_entry *entry, struct failure *f)
 {
 	struct str head = {0}, edits = {0};
-	int r =
-	    run_git(clone, (const char *[4]){"rev-parse", "--quiet", "--verify", "HEAD"}, &head, f);
+	int r = run_git(
+	    clone, (const char *[ARGS_MAX]){"rev-parse", "--quiet", "--verify", "HEAD"}, &head, f);
 
 	if (r == 0)
 		r = run_git(clone,
-		    (const char *[4]){"status", "--porcelain", "--untracked-files=no"}, &edits, f);
+		    (const char *[ARGS_MAX]){"status", "--porcelain", "--untracked-files=no"},
+		    &edits, f);
 	(void)snprintf(entry->commit, sizeof(entry->commit), "%.*s",
 	    (int)strspn(str_text(&head), "0123456789abcdef"), str_text(&head));
 	entry->is_edited = edits.len > 0;
@@ -111,5 +150,5 @@ int
 git_add_link_text(const char *clone, struct str *out, struct failure *f)
 {
 	str_add(out, "gitdir: ");
-	return run_git(clone, (const char *[4]){"rev-parse", "--absolute-git-dir"}, out, f);
+	return run_git(clone, (const char *[ARGS_MAX]){"rev-parse", "--absolute-git-dir"}, out, f);
 }

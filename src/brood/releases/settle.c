@@ -181,12 +181,13 @@ detach(int lock_fd, int wait_fd)
 static _Noreturn void
 run_child(struct built *b, int wait_fd)
 {
-	struct cli patient = *b->cli;
+	static struct cli patient;
 	struct failure ignored = {0};
 	char byte;
 
 	if (!detach(b->store.lock_fd, wait_fd) || read(CHILD_WAIT_FD, &byte, 1) != 0)
 		_exit(CLI_SYSTEM);
+	patient = *b->cli;
 	patient.timeout_ms = 0;
 	b->cli = &patient;
 	if (built_await_idle(b, &ignored) == 0) {

@@ -169,11 +169,13 @@ pass_directory(struct pass *p, const struct level *outer, const char *path, size
 		return -ENAMETOOLONG;
 	memcpy(name, path + outer->prefix_len, name_len);
 	l.from = openat(outer->from, name, TREE_OPEN_DIRECTORY);
-	if (l.from < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP)) {
-		p->at++;
-		return 0;
+	if (l.from < 0) {
+		bool is_deleted = errno == ENOENT || errno == ENOTDIR || errno == ELOOP;
+
+		p->at += is_deleted;
+		return is_deleted ? 0 : -errno;
 	}
-	if (l.from < 0 || fstat(l.from, &st) < 0)
+	if (fstat(l.from, &st) < 0)
 		r = -errno;
 	if (r == 0 && outer->to >= 0 &&
 	    (mkdirat(outer->to, name, S_IRWXU) < 0 ||

@@ -64,7 +64,8 @@ check_shared(const struct value *v, const char *path)
 		    "files need no entry)",
 		    path);
 	if (strcmp(path, "brood.conf") == 0)
-		return value_error(v, "brood.conf cannot be shared, because each release has its own");
+		return value_error(
+		    v, "brood.conf cannot be shared, because each release has its own");
 	if (top_len == strlen(".git") && word_begins(path, ".git"))
 		return value_error(v, ".git cannot be shared");
 	return 0;

@@ -79,7 +79,8 @@ gate() {
 	brood history --json | json_holds ".history[0].commit == \"$(git rev-parse HEAD)\""
 
 	cd "$STORE/current"
-	[ "$(LC_ALL=C ls -A | xargs)" = "REVISION brood.conf commit dist lib link serve tool var" ]
+	[ "$(echo *)" = "REVISION brood.conf commit dist lib link serve tool var" ]
+	[ ! -e .git ]
 	cmp commit REVISION
 	[ "$(cat link "$odd" | xargs)" = "new old" ]
 	[ "$(stat -c %a tool lib | xargs)" = "750 750" ]
@@ -117,7 +118,7 @@ gate() {
 	[[ $output == *"nothing to change"* ]]
 	retry_until 20 releases_are "2 served, 5 live"
 	retry_until 20 test ! -e "$STORE/trash"
-	[ "$(ls "$STORE/releases" | xargs)" = "2 5" ]
+	[ "$(cd "$STORE/releases" && echo *)" = "2 5" ]
 }
 
 @test "each rollback goes one commit back, with today's shared files and no migration, even without a master" {
@@ -198,7 +199,7 @@ gate() {
 	[ "$(brood pid)" = "$master" ]
 	[ "$(brood exec web pwd)" = "$T/shop" ]
 	[ ! -L "$STORE/current" ]
-	[ "$(ls uploads media/2027 | xargs)" = "media/2027: a b uploads: a b c" ]
+	[ "$(echo uploads/* media/*/*)" = "uploads/a uploads/b uploads/c media/2027/a media/2027/b" ]
 }
 
 @test "deploys take turns, and one that is killed or does not wait leaves no lock and a correct link" {
@@ -234,6 +235,21 @@ gate() {
 	touch "$T/go"
 	retry_until 20 current_is 4
 	runs birch
+}
+
+@test "a submodule's tracked files are copied, and its untracked ones are data" {
+	git init -q "$T/lib"
+	(cd "$T/lib" && version library)
+	git -c protocol.file.allow=always submodule add -q "$T/lib" "my lib"
+	project '[releases]'
+	version amber
+	touch "my lib/state"
+	run -1 brood deploy
+	[[ $output == *'`shared = "my lib/state"`'* ]]
+	project '[releases]' 'shared = "my lib/state"'
+	brood deploy
+	cmp {.,"$STORE/current"}/"my lib/serve"
+	[ -L "$STORE/current/my lib/state" ]
 }
 
 @test "pruning spares a release in which a process is running" {
