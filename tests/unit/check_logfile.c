@@ -127,6 +127,46 @@ START_TEST(the_last_lines_of_a_large_file)
 }
 END_TEST
 
+static size_t lines_offered;
+
+static bool
+may_want_any(void *arg, const char *text)
+{
+	(void)arg;
+	(void)text;
+	return true;
+}
+
+static bool
+wants_multiple(void *step, char *text, size_t len)
+{
+	lines_offered++;
+	return wants(&all, text, len) &&
+	       strtol(last + strlen("line "), NULL, 10) % *(int *)step == 0;
+}
+
+START_TEST(rare_lines_are_all_found_and_the_rest_is_read_once)
+{
+	enum { LINES = 100000 };
+
+	write_lines("log", "web", 0, LINES);
+	for (uint64_t seed = 0; seed_next(&seed, 6);) {
+		int step = 5000 + (int)seed_draw(LINES);
+
+		ck_assert_int_eq(logfile_open("log", 0, wants_multiple, &step, &file, NULL), 0);
+		logfile_set_prefilter(file, may_want_any);
+		ck_assert_uint_eq(logfile_rewind(file, 100, "", ""), 1 + (LINES - 1) / step);
+		lines_offered = 0;
+		for (int n = 0; n < LINES; n += step)
+			ck_assert_msg(next_number() == n, SEED_FMT "line %d", seed_now, n);
+		ck_assert_int_eq(next_number(), -1);
+		ck_assert(step < LINES / 2 || lines_offered < LINES / 2);
+		logfile_close(file);
+		file = NULL;
+	}
+}
+END_TEST
+
 START_TEST(files_that_were_put_aside_belong_to_the_log)
 {
 	static const size_t counts[] = {10, 1000, 1001, 2500, 3500};
@@ -525,6 +565,7 @@ static void
 add_tests(TCase *tc)
 {
 	tcase_add_test(tc, the_last_lines_of_a_large_file);
+	tcase_add_test(tc, rare_lines_are_all_found_and_the_rest_is_read_once);
 	tcase_add_test(tc, files_that_were_put_aside_belong_to_the_log);
 	tcase_add_test(tc, a_file_that_moves_is_not_read_twice);
 	tcase_add_test(tc, times_bound_what_is_read);

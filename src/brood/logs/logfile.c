@@ -4,6 +4,7 @@
  * The search for the last lines goes back in windows. It counts the wanted lines in the last 64 KiB, then in
  * the 128 KiB before them, and so on, until there are enough. Then the lines are read forwards. So a line is
  * never kept in memory, and a compressed file, which can only be read forwards, is a single window.
+ * The count marks the stretches that have wanted lines, so that a search for rare lines need not read all twice.
  */
 #include "brood/logs/logfile.h"
 
@@ -29,6 +30,8 @@
 
 #define WINDOW_FIRST 65536
 #define WINDOW_MAX   (16 * 1024 * 1024)
+#define STRETCH \
+	((off_t)256 * 1024) /* more than a stack trace, with the lines of other workers in it */
 #define BUFFER_FIRST 65536
 #define BUFFER_MAX   (8 * 1024 * 1024) /* a longer line is read in pieces */
 #define OLDER_MAX    1000 /* log_keep has no higher number */
@@ -48,6 +51,8 @@ struct part {
 	char written[LOGLINE_TIME_LEN + 1]; /* no line in it is newer */
 	off_t begin; /* lines that begin earlier do not count */
 	off_t end; /* lines that begin here or later do not count */
+	bool *marks; /* by stretch: the last count found a line that begins there; NULL: unknown */
+	off_t counted_from; /* the marks hold from here to the end */
 };
 
 struct reader {
@@ -295,12 +300,22 @@ logfile_open(const char *path, uid_t user, logfile_want_fn wants, void *arg, str
 	return 0;
 }
 
+static void
+forget_marks(struct logfile *f)
+{
+	for (size_t i = 0; i < f->parts_len; i++) {
+		mem_free(f->parts[i].marks);
+		f->parts[i].marks = NULL;
+	}
+}
+
 void
 logfile_close(struct logfile *f)
 {
 	if (!f)
 		return;
 	reader_end(&f->reader);
+	forget_marks(f);
 	for (size_t i = 0; i < f->parts_len; i++)
 		fd_close(&f->parts[i].fd);
 	mem_free(f->reader.buf);
@@ -376,20 +391,27 @@ count_wanted(struct logfile *f, const struct part *p, off_t from, off_t end)
 	char *line;
 
 	reader_begin(&f->reader, p, from, end);
-	while ((line = next_candidate(f, &len)))
-		n += f->wants(f->arg, line, len);
+	while ((line = next_candidate(f, &len))) {
+		if (!f->wants(f->arg, line, len))
+			continue;
+		n++;
+		if (p->marks)
+			p->marks[(f->reader.line_at - (off_t)len - 1) / STRETCH] = true;
+	}
 	return n;
 }
 
 /* Goes back from the end of the part, but not beyond first, until there are n wanted lines. Returns how many
  * there are from *ret_from on. */
 static size_t
-go_back(struct logfile *f, const struct part *p, off_t first, size_t n, off_t *ret_from)
+go_back(struct logfile *f, struct part *p, off_t first, size_t n, off_t *ret_from)
 {
 	off_t end = p->end, window = p->is_compressed ? end : WINDOW_FIRST;
 	size_t found = 0;
 
 	*ret_from = end;
+	if (f->may_want && !p->is_compressed)
+		p->marks = mem_calloc((size_t)(end / STRETCH) + 1, sizeof(*p->marks));
 	while (end > first && found < n) {
 		*ret_from = end - first > window ? end - window : first;
 		found += count_wanted(f, p, *ret_from, end);
@@ -397,6 +419,7 @@ go_back(struct logfile *f, const struct part *p, off_t first, size_t n, off_t *r
 		if (window < WINDOW_MAX)
 			window *= 2;
 	}
+	p->counted_from = *ret_from;
 	return found;
 }
 
@@ -442,6 +465,8 @@ logfile_rewind(struct logfile *f, size_t most, const char *since, const char *un
 
 	f->at = 0;
 	f->hit_limit = false;
+	if (most < SIZE_MAX)
+		forget_marks(f);
 	for (size_t i = 0; found < most && first == 0 && (i < f->parts_len || add_older(f)); i++) {
 		struct part *p = &f->parts[i];
 
@@ -482,6 +507,30 @@ logfile_has_hit_limit(const struct logfile *f)
 	return f->hit_limit;
 }
 
+/* Returns true if the count found nothing in this stretch or beside it. The lines around a wanted one can
+ * belong to its stack trace, or decide about its level. */
+static bool
+is_barren(const struct part *p, off_t stretch)
+{
+	return p->marks && (stretch - 1) * STRETCH >= p->counted_from &&
+	       (stretch + 1) * STRETCH < p->end && !p->marks[stretch - 1] && !p->marks[stretch] &&
+	       !p->marks[stretch + 1];
+}
+
+/* Like next_candidate(), but first skips the barren stretches. */
+static char *
+next_promising(struct logfile *f, size_t *ret_len)
+{
+	const struct part *p = &f->parts[f->at];
+	off_t stretch = f->reader.line_at / STRETCH;
+
+	while (is_barren(p, stretch))
+		stretch++;
+	if (stretch * STRETCH > f->reader.line_at)
+		reader_begin(&f->reader, p, stretch * STRETCH, p->end);
+	return next_candidate(f, ret_len);
+}
+
 bool
 logfile_next(struct logfile *f)
 {
@@ -489,7 +538,7 @@ logfile_next(struct logfile *f)
 	char *line;
 
 	for (;;) {
-		while ((line = next_candidate(f, &len))) {
+		while ((line = next_promising(f, &len))) {
 			if (!f->wants(f->arg, line, len))
 				continue;
 			if (f->skip == 0)
@@ -508,6 +557,7 @@ logfile_swap_wants(struct logfile *f, struct logfile_wants wants)
 {
 	struct logfile_wants before = {f->wants, f->arg};
 
+	forget_marks(f);
 	f->wants = wants.fn;
 	f->arg = wants.arg;
 	return before;

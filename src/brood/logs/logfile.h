@@ -35,7 +35,7 @@ void logfile_limit(struct logfile *f, size_t bytes);
 /* Lets a limited search enter a compressed file whose size on disk is within the limit. It is read whole. */
 void logfile_allow_compressed(struct logfile *f);
 /* Speeds up a search for rare lines. may_want gets the arg of logfile_open() and a block of lines, which is
- * skipped if it returns false. */
+ * skipped if it returns false. Lines that are far from any that the last count wanted are then skipped too. */
 void logfile_set_prefilter(struct logfile *f, bool (*may_want)(void *arg, const char *text));
 /* Goes to the last `most` wanted lines; SIZE_MAX: to all of them. since, until: times as in logline.h that
  * bound the search, or "". Lines outside may still be offered to the function above. Returns how many
