@@ -89,6 +89,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/slots/down.h \
 	src/broodd/core/slots/giveup.c \
 	src/broodd/core/slots/giveup.h \
+	src/broodd/core/slots/jobmemory.c \
+	src/broodd/core/slots/jobmemory.h \
 	src/broodd/core/slots/outage.c \
 	src/broodd/core/slots/outage.h \
 	src/broodd/core/slots/relink.c \

@@ -51,6 +51,13 @@ static const struct field scale_fields[] = {
 
 #define SCALE_FIELDS (sizeof(scale_fields) / sizeof(*scale_fields))
 
+static const struct field job_fields[] = {
+    FIELD_OF(struct job_memory, "job_fingerprint", fingerprint, FIELD_UINT, INT64_MAX),
+    FIELD_OF(struct job_memory, "job_never_idles", never_idles, FIELD_BOOL, 0),
+};
+
+#define JOB_FIELDS (sizeof(job_fields) / sizeof(*job_fields))
+
 /* --- saving --------------------------------------------------------------------------------- */
 
 static json_t *
@@ -96,6 +103,7 @@ save_app(const struct app *a)
 	(void)json_object_set_new(
 	    o, "migrated_variables", json_integer((json_int_t)a->migrated_variables));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
+	fields_save(o, job_fields, JOB_FIELDS, &a->job);
 	/* At boot, the number is valid only with the `workers` of the served release. */
 	if (a->scaled && generation_has_same_workers(a->generation, a->served))
 		fields_save(o, scale_fields, SCALE_FIELDS,
@@ -228,6 +236,8 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 		ret->offer.is_known = false;
 	if (fields_load(o, scale_fields, SCALE_FIELDS, &ret->past))
 		ret->past.is_scaled = false;
+	if (fields_load(o, job_fields, JOB_FIELDS, &ret->past.job))
+		ret->past.job = (struct job_memory){0};
 	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
 		return err_set(
 		    e, -EINVAL, "the previous release of %s is another app's", ret->name);

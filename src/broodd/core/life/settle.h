@@ -27,6 +27,8 @@ uint64_t settle_extra_us(const struct worker *w);
  * true if a starting worker has settled, and must now be made ready. */
 bool settle_on_sample(
     struct worker *w, const struct event *ev, uint64_t window_us, uint64_t busy_us);
+/* EVENT_SAMPLED, for a worker that is leaving (jobmemory_on_leave()). */
+void settle_on_last_sample(const struct worker *w, const struct event *ev);
 /* A lingering worker has accepted the test connection, so it is a server. */
 void settle_on_accepted(struct worker *w);
 
