@@ -439,8 +439,12 @@ proc_environ_has(pid_t pid, const char *name, const char *value)
 uint64_t
 proc_tag(pid_t pid)
 {
+	struct rlimit limit;
 	uint64_t tag;
 
+	/* This is much cheaper than /proc, but may be refused for another user's process. */
+	if (prlimit(pid, RLIMIT_RTTIME, NULL, &limit) == 0)
+		return limit.rlim_cur == RLIM_INFINITY ? 0 : limit.rlim_cur;
 	return procfs_field(pid, "limits", "Max realtime timeout", 10, &tag) == 0 ? tag : 0;
 }
 
