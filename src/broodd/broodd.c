@@ -20,6 +20,7 @@
  *   --apps APP,...            load only these apps and their dependencies, also at each reload
  *   --json                    also report a failed start on standard output, as JSON
  *   --context APP             print the app's environment, and exit
+ *   --test-all FILE...        like -t for each file, up to the first that fails
  *   --dump-secrets            like -T, but without masking values
  *   --list-signals            print the signal table, separated by tabs
  *   --stop-orphans            stop the workers that a killed master left behind, and exit
@@ -108,9 +109,10 @@ struct arguments {
 	struct logwriter_settings log_writer;
 	uint64_t log_user;
 	enum logservice log_service;
-	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
+	const char *watched; /* directory of the watcher */
 	const char *watcher_user, *watcher_group;
-	char *const *patterns;
+	char *const *operands; /* the watcher's patterns, or the files of --test-all */
+	bool tests_all;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
 	bool stops_orphans, deploy, undo, typed, run, dev, watch, terminal;
 	int keeper_fd; /* --succeed; -1 = none */
@@ -133,6 +135,7 @@ enum long_option {
 	OPTION_JSON,
 	OPTION_STOP_ORPHANS,
 	OPTION_DUMP_SECRETS,
+	OPTION_TEST_ALL,
 	OPTION_READY_FD,
 	OPTION_LOG_WRITER,
 	OPTION_LOG_ROTATION,
@@ -174,6 +177,7 @@ static const struct option options[] = {
     {"context", required_argument, NULL, OPTION_CONTEXT},
     {"keep-orphans", no_argument, NULL, OPTION_KEEP_ORPHANS},
     {"dump-secrets", no_argument, NULL, OPTION_DUMP_SECRETS},
+    {"test-all", no_argument, NULL, OPTION_TEST_ALL},
     {"stop-orphans", no_argument, NULL, OPTION_STOP_ORPHANS},
     {"json", no_argument, NULL, OPTION_JSON},
     {"ready-fd", required_argument, NULL, OPTION_READY_FD},
@@ -292,6 +296,10 @@ take_option(struct arguments *a, int option)
 	case OPTION_DUMP_SECRETS:
 		a->task = TASK_DUMP_SECRETS;
 		break;
+	case OPTION_TEST_ALL:
+		a->task = TASK_TEST;
+		a->tests_all = true;
+		break;
 	case OPTION_STOP_ORPHANS:
 		a->stops_orphans = true;
 		break;
@@ -384,8 +392,8 @@ parse_arguments(int argc, char **argv)
 	while (
 	    a.exit_code < 0 && (option = getopt_long(argc, argv, "c:i:tThV", options, NULL)) != -1)
 		take_option(&a, option);
-	a.patterns = argv + optind;
-	if (a.exit_code < 0 && !a.watched && optind < argc) {
+	a.operands = argv + optind;
+	if (a.exit_code < 0 && !a.watched && !a.tests_all && optind < argc) {
 		fprintf(stderr,
 		    "broodd: unexpected argument \"%s\"; to run a command use "
 		    "\"brood run -- %s\"\n",
@@ -397,7 +405,7 @@ parse_arguments(int argc, char **argv)
 		                "a-z 0-9 _ . -\n");
 		a.exit_code = EXIT_USAGE;
 	}
-	if (a.exit_code < 0 && !a.config) {
+	if (a.exit_code < 0 && !a.config && !a.tests_all) {
 		a.config = access(LOCAL_CONF, F_OK) == 0 ? LOCAL_CONF : SYSTEM_CONF;
 		if (!a.log_writer.path && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
 		    !a.checks_record && !a.saved_name && a.record_fd < 0 && a.keeper_fd < 0 &&
@@ -816,6 +824,21 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	return code;
 }
 
+static int
+test_all(struct arguments a, char *directory)
+{
+	int code = EXIT_DONE;
+
+	for (char *const *file = a.operands; *file && code == EXIT_DONE; file++) {
+		struct loop_options o = {.directory = directory};
+		struct conf *unused;
+
+		a.config = *file;
+		code = load(&a, &o, &unused);
+	}
+	return code;
+}
+
 /* Does the work of the helper processes that a master starts from its own program. Returns the exit code, or
  * -1 if no helper was asked for. */
 static int
@@ -844,7 +867,7 @@ help(const struct arguments *a)
 	}
 	if (a->watched) {
 		proc_set_title("broodd: watcher");
-		return watcher_main(a->watched, a->patterns, a->watcher_user, a->watcher_group);
+		return watcher_main(a->watched, a->operands, a->watcher_user, a->watcher_group);
 	}
 	if (a->saved_name)
 		return saver_main(a->saved_name);
@@ -946,7 +969,7 @@ broodd_main(int argc, char **argv)
 	if (code >= 0)
 		return code;
 	directory = cwd_as_linked(getenv("PWD"));
-	code = run_master(a, directory, &recalled);
+	code = a.tests_all ? test_all(a, directory) : run_master(a, directory, &recalled);
 	recalled_done(&recalled);
 	mem_free(directory);
 	return code;

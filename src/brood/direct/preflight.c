@@ -19,6 +19,8 @@
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"
 
+#define BATCH_MAX 32 /* programs that one broodd tests; each takes a descriptor */
+
 /* `brood run` only warns, because earlier versions ran the file regardless. */
 int
 preflight_check_rival(const struct cli *cli, const char *file)
@@ -103,35 +105,98 @@ preflight_check_owner(const struct fileapps *fa)
 	return CLI_OK;
 }
 
-void
-preflight_test_program(const struct fileapps *fa, const struct fileapp *app, const struct str *text,
-    struct str *errors)
+/* --- testing with broodd -------------------------------------------------------------------- */
+
+/* Texts that broodd can read as files. */
+struct batch {
+	int fds[BATCH_MAX];
+	char paths[BATCH_MAX][32];
+	size_t len;
+};
+
+/* Returns 0 or a negative errno. */
+static int
+add_to_batch(struct batch *b, const char *text)
+{
+	int fd = memfile_new("brood-test", text, strlen(text), 0);
+
+	if (fd < 0)
+		return fd;
+	(void)snprintf(b->paths[b->len], sizeof(*b->paths), "/dev/fd/%d", fd);
+	b->fds[b->len++] = fd;
+	/* As root, broodd refuses a file that others may write. */
+	return fchmod(fd, 0600) < 0 || fcntl(fd, F_SETFD, 0) < 0 ? -errno : 0;
+}
+
+static void
+close_batch(struct batch *b)
+{
+	while (b->len > 0)
+		fd_close(&b->fds[--b->len]);
+}
+
+static bool
+batch_passes(const struct fileapps *fa, const struct batch *b, struct str *output)
+{
+	const char *args[BATCH_MAX + 2] = {"--test-all"};
+
+	for (size_t i = 0; i < b->len; i++)
+		args[i + 1] = b->paths[i];
+	return launch_capture_broodd(fa->file.cli, args, output) == CLI_OK;
+}
+
+static void
+test_program(const struct fileapps *fa, const struct preflight_program *p, struct str *errors)
 {
 	const struct draft part = {
-	    .file = fa->draft.file, .apps = fa->draft.apps + app->index, .apps_len = 1};
-	int fd = memfile_new("brood-test", text->data, text->len, 0);
+	    .file = fa->draft.file, .apps = fa->draft.apps + p->app->index, .apps_len = 1};
 	size_t len_before = errors->len;
 	struct str output = {0};
-	char path[32], *line;
+	struct batch b = {0};
+	int r = add_to_batch(&b, p->text);
 
-	/* As root, broodd refuses a file that others may write. */
-	if (fd < 0 || fchmod(fd, 0600) < 0 || fcntl(fd, F_SETFD, 0) < 0) {
-		str_addf(errors, "cannot test %s: %s\n", app->name, strerror(fd < 0 ? -fd : errno));
-		fd_close(&fd);
-		return;
-	}
-	(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
-	if (launch_capture_broodd(
-	        fa->file.cli, (const char *const[]){"-t", "-c", path, NULL}, &output) != CLI_OK) {
-		for (char *rest = output.data; (line = strsep(&rest, "\n"));) {
+	if (r < 0) {
+		str_addf(errors, "cannot test %s: %s\n", p->app->name, strerror(-r));
+	} else if (!batch_passes(fa, &b, &output)) {
+		for (char *rest = output.data, *line; (line = strsep(&rest, "\n"));) {
 			if (!*line || word_begins(line, "warning: "))
 				continue;
-			import_add_relocated(&part, str_text(text), path, line, errors);
+			import_add_relocated(&part, p->text, b.paths[0], line, errors);
 			str_add_char(errors, '\n');
 		}
 		if (errors->len == len_before)
-			str_addf(errors, "cannot test %s: broodd failed\n", app->name);
+			str_addf(errors, "cannot test %s: broodd failed\n", p->app->name);
 	}
 	str_free(&output);
-	fd_close(&fd);
+	close_batch(&b);
+}
+
+static bool
+all_pass(const struct fileapps *fa, const struct preflight_program *programs, size_t len)
+{
+	struct str output = {0};
+	struct batch b = {0};
+	bool passes = true;
+
+	for (size_t i = 0; i < len && passes; i++)
+		passes = add_to_batch(&b, programs[i].text) == 0;
+	passes = passes && batch_passes(fa, &b, &output);
+	str_free(&output);
+	close_batch(&b);
+	return passes;
+}
+
+/* Starting broodd costs more than a test. But only a test of one program shows whose errors they are. */
+void
+preflight_test_programs(const struct fileapps *fa, const struct preflight_program *programs,
+    size_t len, struct str *errors)
+{
+	for (size_t at = 0; at < len; at += BATCH_MAX) {
+		size_t n = len - at < BATCH_MAX ? len - at : BATCH_MAX;
+
+		if (all_pass(fa, programs + at, n))
+			continue;
+		for (size_t i = at; i < at + n; i++)
+			test_program(fa, &programs[i], errors);
+	}
 }

@@ -367,6 +367,15 @@ plans() {
 	[[ $output == *"root already runs a"*sudo* ]]
 }
 
+@test "a dry run finds the one bad program among many" {
+	for i in {10..49}; do program "p$i"; done
+	run -0 brood apply --dry-run "$F"
+	program p47 directory=/nowhere
+	run -78 brood apply --dry-run "$F"
+	[[ $output == *"/conf.d/p47.conf:4: directory: "* ]]
+	[ "$(grep -c /conf.d/p <<< "$output")" = 1 ]
+}
+
 @test "a dry run names the line of every program that cannot start" {
 	mkfifo fifo
 	program a directory=/nowhere && program b stdout_logfile=b.log stderr_logfile=fifo && program c
