@@ -18,6 +18,7 @@
 #include "brood/target/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
+#include "lib/conf/conftext.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
@@ -41,12 +42,10 @@ load_clone_conf(struct built *b)
 	str_reset(&b->errors);
 	b->conf = load_conf(b->file, &b->errors);
 	/* The master might accept the file, and would then run the clone. */
-	if (!b->conf) {
-		str_add_char(&text, '\n');
+	if (!b->conf)
 		conffile_add_text(b->file, &text);
-	}
 	b->has_section =
-	    b->conf ? b->conf->releases.is_set : strstr(str_text(&text), "\n[releases]") != NULL;
+	    b->conf ? b->conf->releases.is_set : conf_text_has_section(str_text(&text), "releases");
 	str_free(&text);
 }
 

@@ -106,7 +106,7 @@ refuse_moving(const struct check *c, const char *kind, const char *path)
 	int directory_len = (int)(path_base(path) - path);
 
 	(void)failure_set(c->f, CLI_CONFIG, "%s%s: the %s %s would move with each release",
-	    c->app ? "app " : "", c->app ? c->app : "[master]", kind, path);
+	    c->app ? "app " : "", c->app ? c->app : "master", kind, path);
 	if (directory_len > 0 && *path != '.')
 		str_addf(&c->f->hint, "add `shared = %.*s` to [releases]", directory_len, path);
 	else

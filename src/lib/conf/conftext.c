@@ -87,6 +87,16 @@ conf_text_get_memo(const char *text, struct str *out)
 			str_add_n(out, l.text + strlen(MEMO_MARK), l.len - strlen(MEMO_MARK));
 }
 
+bool
+conf_text_has_section(const char *text, const char *name)
+{
+	bool has = false;
+
+	for (struct conf_lines l = conf_lines_of(text); conf_lines_next(&l);)
+		has |= strcmp(l.section, name) == 0;
+	return has;
+}
+
 void
 conf_text_list_keys(const char *text, const char *app, struct words *out)
 {

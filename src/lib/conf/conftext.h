@@ -34,6 +34,8 @@ void conf_text_add_memo(struct str *out, const char *memo);
 void conf_text_get_memo(const char *text, struct str *out);
 /* Returns true if the NAME=VALUE entry can be written to an [env:] section. */
 bool conf_text_can_hold(const char *entry);
+/* Returns true if text has that section. */
+bool conf_text_has_section(const char *text, const char *name);
 /* Adds the keys that text sets for the app. */
 void conf_text_list_keys(const char *text, const char *app, struct words *out);
 /* Adds the names of the variables that override the inherited ones, except those that differ from slot to slot. */

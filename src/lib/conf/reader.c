@@ -150,7 +150,7 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 	else
 		load_error(l, at,
 		    "unknown section [%.*s]; expected [master], [app:NAME], [env:NAME], "
-		    "[hook:NAME] or [http]",
+		    "[hook:NAME], [http] or [releases]",
 		    (int)len, name);
 }
 
