@@ -812,7 +812,7 @@ project_name(
 
 	if (given)
 		(void)snprintf(name, NAMING_SIZE, "%s", given);
-	else if (strcmp(base, PROJECT_DEFAULT_NAME ".conf") == 0 && !conf->master.run_dir)
+	else if (strcmp(base, PROJECT_DEFAULT_NAME ".conf") == 0)
 		project_name_by_directory(cli, t->file, name);
 	else
 		(void)snprintf(name, NAMING_SIZE, "%.*s",

@@ -341,6 +341,27 @@ is_elsewhere() {
 	[ -z "$(ls "$SAVED")" ]
 }
 
+@test "a project that gains a run_dir keeps its name, and leaves the project called brood alone" {
+	local project
+
+	for project in blog shop; do
+		mkdir "$T/$project"
+		cd "$T/$project"
+		printf '[app:%s]\ncommand = badworker\nlisten = unix:%s\nworkers = 1\n' \
+			"$project" "$T/$project.sock" > brood.conf
+		brood deploy
+	done
+	brood enable -i brood
+	brood shutdown
+	printf '[master]\nrun_dir = %s\n' "$T/own" >> brood.conf
+	brood deploy
+	brood --run-dir "$T/own" -i shop ping
+	brood delete brood.conf
+	brood shutdown -i brood
+	brood start --all
+	brood pid blog
+}
+
 @test "delete stops it and forgets it, with its secrets" {
 	SECRET=1 begin web
 	begin api
