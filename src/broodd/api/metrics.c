@@ -42,6 +42,7 @@ struct app_metrics {
 
 struct metrics {
 	struct app_metrics *apps; /* uthash by name */
+	struct deploy_counts deploys;
 };
 
 struct metrics *
@@ -313,6 +314,18 @@ metrics_open_times(struct metrics *m, const char *app)
 	if (a != NULL && a->times == NULL)
 		a->times = mem_calloc(1, sizeof(*a->times));
 	return a != NULL ? a->times : NULL;
+}
+
+struct deploy_counts
+metrics_get_deploys(const struct metrics *m)
+{
+	return m != NULL ? m->deploys : (struct deploy_counts){0};
+}
+
+void
+metrics_set_deploys(struct metrics *m, struct deploy_counts counts)
+{
+	m->deploys = counts;
 }
 
 void

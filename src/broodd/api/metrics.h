@@ -42,6 +42,12 @@ struct worker_sums metrics_get_sums(const struct metrics *m, const char *app, in
 const struct response_times *metrics_get_times(const struct metrics *m, const char *app);
 /* The same, but creates them if memory allows. */
 struct response_times *metrics_open_times(struct metrics *m, const char *app);
+/* The deploys, reloads and rollbacks of the instance that have ended. */
+struct deploy_counts {
+	uint64_t ok, failed;
+};
+struct deploy_counts metrics_get_deploys(const struct metrics *m);
+void metrics_set_deploys(struct metrics *m, struct deploy_counts counts);
 void metrics_forget_app(struct metrics *m, const char *app);
 /* [{"name":..,"type":..,"labels":..,"value":..}] sorted by name and labels. */
 json_t *metrics_to_json(const struct metrics *m, const char *app);

@@ -18,5 +18,8 @@ void snapshot_json_load_journal(const json_t *saved, struct journal *j);
 /* Saves the counters of one app. Loading takes an array of them. */
 json_t *snapshot_json_save_metrics(const struct metrics *m, const struct app *a);
 void snapshot_json_load_metrics(const json_t *saved, struct metrics *m);
+/* The counts of deploys. saved may be NULL. */
+json_t *snapshot_json_save_deploys(const struct metrics *m);
+void snapshot_json_load_deploys(const json_t *saved, struct metrics *m);
 
 #endif

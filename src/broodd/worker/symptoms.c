@@ -10,6 +10,8 @@
 #include "lib/proto/msg.h"
 #include "lib/util/clock.h"
 
+#define BUSY_MIN 0.7 /* from about here on, requests mostly wait for each other */
+
 static struct response_window *
 window_of(const struct generation *g)
 {
@@ -24,12 +26,34 @@ symptoms_get_responses(const struct generation *g)
 	return window_of(g);
 }
 
+const char *
+symptoms_get_commit(const struct generation *g)
+{
+	const struct launch *la = g->launch;
+
+	return la->commit;
+}
+
+static void
+record_load(struct worker_report *r, const struct msg *m)
+{
+	uint64_t now_us = clock_now_us();
+
+	if (m->has_heap && m->heap_bytes > 0)
+		heap_trend_add(&r->heap_trend, m->heap_bytes, now_us);
+	if (m->busy < BUSY_MIN)
+		r->busy_since_us = 0;
+	else if (r->busy_since_us == 0 || now_us - r->beat_us > BUSY_BEAT_US)
+		r->busy_since_us = now_us;
+}
+
 void
 symptoms_on_beat(struct proc *p, const struct generation *g, const struct msg *m)
 {
 	struct worker_report *r = &p->report;
 
-	if (!m->has_requests || !m->has_errors)
+	record_load(r, m);
+	if (!g || !m->has_errors)
 		return;
 	/* Responses since an old snapshot cannot be dated, and a counter that falls was reset. */
 	if (!r->is_restored && m->requests >= r->requests && m->errors >= r->errors)
@@ -57,6 +81,19 @@ record_deploy(const struct worker *w)
 		window_of(w->generation)->deployed_us = clock_now_us();
 }
 
+/* Files that are updated in place may belong to another commit by the time that somebody asks. */
+static void
+record_commit(const struct worker *w)
+{
+	struct launch *la = w ? w->generation->launch : NULL;
+
+	if (!la || la->has_read_commit)
+		return;
+	la->has_read_commit = true;
+	if (!commitid_find(la, la->commit))
+		la->commit[0] = '\0';
+}
+
 /* A note with a slot means that `overlap = allow` has reached its limit. Without a slot, only
  * `overlap = skip` makes a running worker the cause. */
 static void
@@ -79,8 +116,12 @@ record_skipped_run(struct loop *l, const struct action *note)
 void
 symptoms_on_action(struct loop *l, const struct action *a)
 {
-	if (a->kind == ACTION_SPAWN)
-		record_deploy(core_find_worker(l->core, a->worker));
-	else if (a->kind == ACTION_NOTE && a->note.kind == NOTE_RUN_SKIPPED)
+	if (a->kind == ACTION_SPAWN) {
+		const struct worker *w = core_find_worker(l->core, a->worker);
+
+		record_deploy(w);
+		record_commit(w);
+	} else if (a->kind == ACTION_NOTE && a->note.kind == NOTE_RUN_SKIPPED) {
 		record_skipped_run(l, a);
+	}
 }
