@@ -38,7 +38,7 @@ on_sample(struct sim *s, const struct action *a)
 	busy_us = ev.sampled.is_active ? s->now - p->born_at : p->load_us;
 	ev.sampled.run_us = busy_us / p->slowdown;
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
-	ev.sampled.is_connected = a->worker % 3 != 0;
+	ev.sampled.is_connected = a->worker % 3 != 0 && !p->launch->is_timed_job;
 	ev.sampled.ignores_offer = w && w->startup.wait == WAIT_OFFER && p->listens &&
 	                           p->launch->manner == MANNER_BINDS && a->worker % 2 == 0;
 	ev.sampled.is_listening = w && ownport_is_possible(w) && a->worker % 4 != 0;

@@ -170,6 +170,11 @@ plan_life(struct sim *s, int i)
 	struct event ev;
 	uint64_t boot = (1 + rnd(s, 400)) * MS;
 
+	if (p->launch->is_timed_job) {
+		p->load_us = p->launch->loads_us;
+		p->slowdown = 1;
+		return;
+	}
 	if (p->launch->is_shared) {
 		shared_plan_life(s, i);
 		return;

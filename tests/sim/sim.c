@@ -12,6 +12,7 @@
 #include "comeback.h"
 #include "database.h"
 #include "draining.h"
+#include "jobs.h"
 #include "latefailure.h"
 #include "listeners.h"
 #include "liveness.h"
@@ -251,6 +252,23 @@ live_with_suspect(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	return sim_finish(s);
 }
 
+static const char *
+live_without_port(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct job_history history = {0};
+	const char *what = NULL;
+
+	for (unsigned boots = 0; boots < 2 && !what; boots++) {
+		struct sim *s = sim_new(seed + boots, cov, log);
+
+		say(s, "a run with a program without a port begins%s",
+		    boots > 0 ? ", at boot" : "");
+		live_with_job(s, &history);
+		what = sim_finish(s);
+	}
+	return what;
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -268,6 +286,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_overlaps(seed, cov, log);
 	if (!what && seed % 20 == 9)
 		return live_with_check(seed, cov, log);
+	if (!what && seed % 20 == 10)
+		return live_without_port(seed, cov, log);
 	if (!what && seed % 20 == 12)
 		return live_with_slow_drains(seed, cov, log);
 	if (!what && seed % 20 == 14)

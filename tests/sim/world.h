@@ -69,6 +69,7 @@ struct launch {
 	bool notifies; /* it sends READY=1 when it listens */
 	bool binds_late; /* it listens after loading its app, and not before */
 	uint64_t loads_us;
+	bool is_timed_job; /* a program of jobs.c, which also uses loads_us */
 	int status; /* with which a server of checks.c answers; 0 = it is none */
 	uint64_t unwell_until; /* its periodic checks get that status too, until then */
 	const struct script *script; /* listeners.c, which also uses `notifies`; or NULL */

@@ -29,6 +29,8 @@ struct bindcall_answer {
 	int fd; /* takes the place of the program's descriptor; -1 = none */
 	bool is_ours; /* fd was opened for this answer; the caller closes it after sending */
 	struct bind_address bound; /* the master gave the program this address; port 0 = none */
+	bool
+	    is_bind; /* the call is a bind() to a fixed port, or of a UNIX stream socket to a path */
 	const char *address; /* the program listens, but has no lease: for EVENT_LISTENS */
 };
 

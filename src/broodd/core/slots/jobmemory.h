@@ -10,6 +10,9 @@
 
 #include <stdbool.h>
 
+/* Stands for the address in EVENT_LISTENS if the worker has only called bind(), and may never listen. */
+#define ADDRESS_ONLY_BOUND "an address that is only bound"
+
 struct app;
 struct worker;
 
