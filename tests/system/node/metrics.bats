@@ -215,6 +215,17 @@ has_timed() {
 	app_is '.response_ms.p99 > 250' true
 }
 
+@test "pipelined requests are timed separately" {
+	COMMAND="node $TESTS_DIR/system/programs/timed.cjs" web
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	printf 'GET /after?1200 HTTP/1.1\r\nHost: t\r\n\r\n' >&7
+	sleep 0.6
+	printf 'GET /after?1200 HTTP/1.1\r\nHost: t\r\n\r\n' >&7
+	retry_until 20 has_timed 2
+	has_timed 0 1
+	exec 7>&-
+}
+
 is_waiting() {
 	ctl why web --json | json_holds .slowest_request.waiting
 }
