@@ -229,6 +229,15 @@ switch_deploy(struct built *b, struct failure *f)
 
 /* --- rollback ------------------------------------------------------------------------------- */
 
+static bool
+has_commit_served(const struct catalog *c, const char *commit)
+{
+	for (size_t i = 0; i < c->len; i++)
+		if (catalog_has_served(&c->entries[i]) && strcmp(c->entries[i].commit, commit) == 0)
+			return true;
+	return false;
+}
+
 /* In `deploy || rollback`, the refused deploy has already left the good release running. */
 static bool
 has_just_been_refused(const struct built *b)
@@ -236,12 +245,17 @@ has_just_been_refused(const struct built *b)
 	const struct catalog_entry *last = catalog_last(&b->store.catalog);
 	struct catalog_entry now = {0};
 	struct failure ignored = {0};
-	bool is_same = last->state == CATALOG_REFUSED &&
-	               git_describe(b->store.clone, &now, &ignored) == 0 &&
-	               strcmp(now.commit, last->commit) == 0 && now.is_edited == last->is_edited;
+	bool is_refused = false;
 
+	if (git_describe(b->store.clone, &now, &ignored) == 0) {
+		is_refused = !catalog_has_served(last) && strcmp(now.commit, last->commit) == 0 &&
+		             now.is_edited == last->is_edited;
+		/* A refusal before the build leaves no entry, so repeat those checks. */
+		if (!is_refused && !has_commit_served(&b->store.catalog, now.commit))
+			is_refused = check_clone(b, &ignored) < 0 || check_data(b, 0, &ignored) < 0;
+	}
 	failure_done(&ignored);
-	return is_same;
+	return is_refused;
 }
 
 /* Returns NULL with f. */
@@ -261,9 +275,9 @@ choose_previous(const struct built *b, unsigned was_live, struct failure *f)
 		    "there is no earlier release with other files than release %u", b->live);
 	else if (has_just_been_refused(b))
 		(void)failure_set(f, CLI_FAILED,
-		    "nothing to undo: release %u was refused, and release %u is still live; to leave that "
-		    "one too, run `brood rollback --to %u`",
-		    catalog_last(c)->number, b->live, to->number);
+		    "nothing to undo: the clone's commit was refused, and release %u is still live; to "
+		    "leave that one too, run `brood rollback --to %u`",
+		    b->live, to->number);
 	return f->exit_code ? NULL : to;
 }
 
