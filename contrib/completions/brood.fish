@@ -151,6 +151,7 @@ complete -c brood -n '__fish_seen_subcommand_from rollback' -l color -x -a 'auto
 complete -c brood -n '__fish_seen_subcommand_from rollback' -l help -s h -d 'print help and exit'
 complete -c brood -n '__fish_seen_subcommand_from rollback' -l timeout -x -d 'stop waiting after this long (30s, 5m); exits 124'
 complete -c brood -n '__fish_seen_subcommand_from rollback' -l no-wait -d 'return without waiting for the outcome'
+complete -c brood -n '__fish_seen_subcommand_from rollback' -l env-files -x -d 'use their old values, or the current ones'
 complete -c brood -n '__fish_seen_subcommand_from rollback' -l to -x -d 'go to this release of `brood releases`'
 complete -c brood -n '__fish_seen_subcommand_from rollback' -l verbose -s v -d 'show more detail'
 complete -c brood -n '__fish_seen_subcommand_from rollback' -a '(brood __complete apps 2>/dev/null)'

@@ -185,6 +185,12 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 			return cli_fail(cli, -1,
 			    "--hold must be a duration such as 30s or 5m, not \"%s\"", value);
 		return 0;
+	case FLAG_ENV_FILES:
+		if (strcmp(value, "old") != 0 && strcmp(value, "current") != 0)
+			return cli_fail(
+			    cli, -1, "--env-files must be old or current, not \"%s\"", value);
+		cli->env_choice = value;
+		return 0;
 	case FLAG_SECRETS:
 		cli->secrets = true;
 		return 0;

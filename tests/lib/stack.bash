@@ -180,7 +180,11 @@ stack_lives() {
 	stack_runs 2
 	as_user brood status
 
+	run -1 as_user brood rollback
+	stack_runs 2
+	ln -sfn releases/2 current
 	as_user brood rollback
+	ln -sfn releases/3 current
 	stack_runs 1
 	post_note rolled-back
 	load_off

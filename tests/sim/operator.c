@@ -94,8 +94,10 @@ operate(struct sim *s)
 		break;
 	case EVENT_STOP:
 	case EVENT_ROLLBACK:
-		ev.stop.apps = s->names;
-		ev.stop.len = s->apps;
+		if (ev.kind == EVENT_STOP) {
+			ev.stop.apps = s->names;
+			ev.stop.len = s->apps;
+		}
 		if (s->deploys && chance(s, 60))
 			ev.app = NULL;
 		break;

@@ -131,6 +131,7 @@ long_plain_system_tests = \
 	tests/system/deploy/deploy-project.bats \
 	tests/system/deploy/own-project.bats \
 	tests/system/deploy/project-walk.bats \
+	tests/system/deploy/rollback-and-secrets.bats \
 	tests/system/deploy/saved-releases.bats \
 	tests/system/deploy/undo.bats \
 	tests/system/node/preload.bats \

@@ -82,7 +82,7 @@ END_TEST
 
 START_TEST(changed_keys_and_variables_are_named)
 {
-	struct conf_env env = {(char *)"COLOUR", (char *)"blue"};
+	struct conf_env env = {(char *)"COLOUR", (char *)"blue", false};
 
 	apps[0].workers_n = 3;
 	apps[0].stop_timeout_ms = 1000;

@@ -308,6 +308,79 @@ START_TEST(rollback_rolls_out_the_generation_before)
 }
 END_TEST
 
+static void
+roll_back_with(enum env_files choice, const char *app)
+{
+	take(&(struct event){
+	    .kind = EVENT_ROLLBACK, .app = app, .request = 9, .rollback.env_files = choice});
+}
+
+/* Generation 1 has other code than 2 and 3, which differ only in their environment files. */
+static void
+deploy_and_rotate(void)
+{
+	static const struct release_id releases[] = {
+	    {.number = 10, .sources = 1, .code = 1, .place = 1},
+	    {.number = 20, .sources = 2, .code = 2, .place = 2},
+	    {.number = 21, .sources = 2, .code = 2, .place = 2},
+	};
+
+	target.conf = &conf;
+	target.workers = 1;
+	target.intent = INTENT_DEPLOY_ALL;
+	for (unsigned i = 0; i < 3; i++) {
+		target.release = releases[i];
+		target.launch = &cookies[i];
+		take(&(struct event){.kind = EVENT_CONFIGURE,
+		    .request = i + 1,
+		    .configure = {.targets = &target, .len = 1}});
+		gets_up(i + 1);
+		if (i > 0)
+			exited(i, 0, 0);
+	}
+}
+
+START_TEST(rollback_after_a_rotation_needs_a_choice)
+{
+	deploy_and_rotate();
+	roll_back_with(ENV_FILES_UNSAID, _i ? "web" : NULL);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "--env-files"));
+	ck_assert_ptr_null(find(ACTION_SPAWN));
+}
+END_TEST
+
+START_TEST(undoing_a_rotation_keeps_the_previous_code)
+{
+	deploy_and_rotate();
+	roll_back_with(ENV_FILES_OLD, NULL);
+	gets_up(4);
+	ck_assert_uint_eq(core->apps->served->release.number, 20);
+	ck_assert_uint_eq(core->apps->previous->release.number, 10);
+}
+END_TEST
+
+START_TEST(rollback_starts_the_renewed_release)
+{
+	struct event renewed = {.kind = EVENT_RENEWED, .app = "web"};
+
+	deploy_and_rotate();
+	roll_back_with(ENV_FILES_CURRENT, "web");
+	ck_assert(find(ACTION_VERIFY)->verify.renews);
+	renewed.target = (struct core_target){.conf = &conf,
+	    .launch = &cookies[3],
+	    .workers = 1,
+	    .release = {.number = 11, .sources = 1, .code = 1, .place = 1}};
+	take(&renewed);
+	is_intact(true);
+	ck_assert_ptr_eq(find(ACTION_SPAWN)->launch, &cookies[3]);
+	gets_up(4);
+	ck_assert_uint_eq(core->apps->served->release.number, 11);
+	ck_assert_uint_eq(core->apps->previous->release.number, 21);
+	ck_assert_ptr_null(core->apps->unedited);
+}
+END_TEST
+
 START_TEST(rollback_has_no_probation)
 {
 	conf.probation_ms = 5000;
@@ -627,6 +700,9 @@ add_tests(TCase *t)
 	tcase_add_test(t, rollout_fails_if_a_new_worker_dies_again_and_again);
 	tcase_add_test(t, canary_that_dies_is_replaced_by_the_old_generation);
 	tcase_add_test(t, rollback_rolls_out_the_generation_before);
+	tcase_add_loop_test(t, rollback_after_a_rotation_needs_a_choice, 0, 2);
+	tcase_add_test(t, undoing_a_rotation_keeps_the_previous_code);
+	tcase_add_test(t, rollback_starts_the_renewed_release);
 	tcase_add_test(t, rollback_has_no_probation);
 	tcase_add_test(t, rollback_needs_the_old_files);
 	tcase_add_test(t, rollback_takes_a_rollout_back_that_is_under_way);

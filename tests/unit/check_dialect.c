@@ -216,7 +216,7 @@ END_TEST
 
 START_TEST(configuration_wins)
 {
-	struct conf_env env[] = {{"name", "mine"}, {"EINHORN_FD_0", "0"}};
+	struct conf_env env[] = {{"name", "mine", false}, {"EINHORN_FD_0", "0", false}};
 
 	app.env = env;
 	app.env_len = 2;

@@ -62,7 +62,7 @@ START_TEST(what_another_master_told_its_worker_is_not_inherited_but_may_be_confi
 	    "UNICORN_FD=5", "GUNICORN_FD=5", "PUMA_INHERIT_0=5:tcp://*:80", "NGINX=6;",
 	    "NODE_APP_INSTANCE=1", "pm_id=4", "NODE_ENV=production", "NODE_OPTIONS=--no-warnings",
 	    "EINHORN=1", "name=me", "PM2_HOME=/pm2", NULL};
-	struct conf_env vars[] = {{"UNICORN_FD", "3"}};
+	struct conf_env vars[] = {{"UNICORN_FD", "3", false}};
 	struct conf_app conf = {.inherit_env = TRI_YES, .env = vars, .env_len = 1};
 
 	ck_assert_int_eq(environment_make(&conf, strays, NULL, &env), 0);
@@ -89,7 +89,8 @@ END_TEST
 
 START_TEST(user_and_configuration_overrule_in_that_order)
 {
-	struct conf_env vars[] = {{"USER", "me"}, {"EXTRA", "a=b"}, {"LISTEN_PID", "1"}};
+	struct conf_env vars[] = {
+	    {"USER", "me", false}, {"EXTRA", "a=b", false}, {"LISTEN_PID", "1", false}};
 	struct conf_app conf = {.env = vars, .env_len = 3};
 	struct cred_user user = {.name = "www", .home = "/srv", .shell = "/bin/sh"};
 
@@ -104,8 +105,8 @@ END_TEST
 
 START_TEST(configuration_may_say_where_masters_are)
 {
-	struct conf_env vars[] = {
-	    {"BROOD_RUN_DIR", "/srv/run"}, {"BROOD_STATE_DIR", "/srv/state"}, {"BROOD_SLOT", "9"}};
+	struct conf_env vars[] = {{"BROOD_RUN_DIR", "/srv/run", false},
+	    {"BROOD_STATE_DIR", "/srv/state", false}, {"BROOD_SLOT", "9", false}};
 	struct conf_app conf = {.env = vars, .env_len = 3};
 
 	make(&conf, NULL);

@@ -54,6 +54,7 @@ struct cli {
 	bool secrets;
 	uint64_t canary, hold_ms; /* 0 = not given */
 	uint64_t release; /* --to; 0 = not given */
+	const char *env_choice; /* of --env-files: "old", "current" or NULL */
 	const char *health; /* path of an HTTP health check */
 	const char *schedule; /* times, as the key has them */
 	bool all; /* --all: every saved instance */

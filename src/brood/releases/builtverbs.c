@@ -175,6 +175,10 @@ on_rollback(struct built *b, struct failure *f)
 	if (names_app(b))
 		return failure_set(f, CLI_USAGE,
 		    "all apps share one release; run `brood rollback` without \"%s\"", name);
+	if (b->cli->env_choice && strcmp(b->cli->env_choice, "old") == 0)
+		return failure_set(f, CLI_USAGE,
+		    "a built release always reads today's shared files; restore the old values "
+		    "there, and run `brood rollback` or `brood reload`");
 	/* The master cancels what it is doing, and the deploy that holds the lock records that. */
 	if (b->is_busy && b->cli->release == 0)
 		return GO_ON;

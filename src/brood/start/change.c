@@ -433,7 +433,7 @@ cmd_rollback(const struct cli *cli, struct target *t)
 {
 	return perform(cli, t, &(struct change){.method = "rollback",
 	                        .app = t->name,
-	                        .params = json_object(),
+	                        .params = json_pack("{s:s*}", "env_files", cli->env_choice),
 	                        .waits = true,
 	                        .names_releases = true});
 }

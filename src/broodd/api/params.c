@@ -348,9 +348,6 @@ call_take_origin(struct call *call)
 	const char *file = json_string_value(call_param(call, "file"));
 	const char *directory = json_string_value(call_param(call, "directory"));
 
-	if (strcmp(call->plan->method->name, "deploy") == 0 &&
-	    !call_take_bool(call, "undo", false, &call->plan->wish.undoes))
-		return false;
 	if (!call_param(call, "file"))
 		return true;
 	/* A client that chooses the file can run anything as the master's user. */

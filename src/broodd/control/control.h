@@ -28,6 +28,7 @@ struct control_host {
 	int (*reconfigure)(struct loop *l, const char *app, const struct rollout_wish *wish,
 	    request_id request, struct err *e);
 	int (*prepare_scale)(struct loop *l, const char *app, unsigned workers, struct err *e);
+	int (*prepare_rollback)(struct loop *l, const struct event *ev, struct err *e);
 	void (*reopen_logs)(struct loop *l);
 	int (*plan_changes)(struct loop *l, const char *app, const struct rollout_wish *wish,
 	    bool check, struct changes *ret, struct err *e);

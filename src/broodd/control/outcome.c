@@ -3,17 +3,13 @@
  */
 #include "broodd/control/outcome.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "broodd/api/json.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/ops/project.h"
-#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
-#include "lib/util/err.h"
 #include "lib/util/str.h"
 
 static void
@@ -119,28 +115,4 @@ outcome_add(const struct loop *l, const json_t *plan, json_t *data)
 	data = data ? data : json_object();
 	json_put(data, "apps", apps);
 	return data;
-}
-
-int
-outcome_prepare_rollback(struct loop *l, struct err *e)
-{
-	const char *file = NULL;
-	struct err ignored;
-
-	for (const struct app *a = l->core->apps; a; a = a->next) {
-		int r = project_rolls_back(a)
-		            ? release_verify(launch_get_release(rollback_target(a)->launch),
-		                  rollback_keeps_code(a), &file)
-		            : 0;
-
-		if (r < 0)
-			return err_set(e, -ESTALE, "cannot roll back %s: %s %s", a->name, file,
-			    r == -ENOENT ? "no longer exists" : "was modified in place");
-	}
-	/* If a socket cannot be opened again, workers share one. */
-	for (const struct app *a = l->core->apps; a; a = a->next)
-		if (project_rolls_back(a))
-			(void)launch_open_slots(
-			    l, rollback_target(a)->launch, rollback_target(a)->workers, &ignored);
-	return 0;
 }

@@ -96,6 +96,7 @@ text_of(struct event *ev)
 	case EVENT_WEIGHED:
 	case EVENT_LOAD:
 	case EVENT_RELINKED:
+	case EVENT_RENEWED:
 	case EVENT_REFUSED:
 	case EVENT_READY:
 	case EVENT_SPOKE:

@@ -19,4 +19,6 @@ src_broodd_libmaster_a_SOURCES += \
 	src/broodd/releases/saver.c \
 	src/broodd/releases/saver.h \
 	src/broodd/releases/targets.c \
-	src/broodd/releases/targets.h
+	src/broodd/releases/targets.h \
+	src/broodd/releases/wayback.c \
+	src/broodd/releases/wayback.h

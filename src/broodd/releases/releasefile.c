@@ -1,6 +1,9 @@
 /*
- * The file is one JSON object: {"version": 1, "last_removal": N, ..., "apps": [...]}. A reader ignores
+ * The file is one JSON object: {"version": 2, "last_removal": N, ..., "apps": [...]}. A reader ignores
  * the members that it does not know, and takes a missing one as zero or empty.
+ *
+ * An app has "previous" for its previous code, and "unedited" for the previous values of its environment
+ * files. In version 1, "previous" stands for both, and no release has "env_files".
  */
 #include "broodd/releases/releasefile.h"
 
@@ -14,6 +17,7 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/pathscan.h"
 #include "broodd/launch/release.h"
+#include "broodd/upgrade/envorigin.h"
 #include "broodd/upgrade/record.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
@@ -24,7 +28,7 @@
 #include "lib/util/projectdir.h"
 #include "lib/util/str.h"
 
-#define FILE_VERSION 1
+#define FILE_VERSION 2
 #define SINCE_0_3_1  "options_read" /* a member of each release; see migrate_release() */
 
 static const struct field change_fields[] = {
@@ -72,9 +76,10 @@ save_kept(const struct generation *g)
 		return NULL;
 	}
 	conf_print_app(g->conf, false, true, &text);
-	o = json_pack("{s:o, s:o, s:o*, s:o, s:o}", "name", fields_text(conf->path), "text",
+	o = json_pack("{s:o, s:o, s:o*, s:o, s:o, s:o}", "name", fields_text(conf->path), "text",
 	    str_failed(&text) ? NULL : fields_text(text.data), "source", fields_text(conf->source),
-	    "old_defaults", record_list_old_defaults(&g->conf, 1), "release", release);
+	    "old_defaults", record_list_old_defaults(&g->conf, 1), "env_files",
+	    envorigin_save(&g->conf, 1), "release", release);
 	str_free(&text);
 	return o;
 }
@@ -110,7 +115,10 @@ save_app(const struct app *a)
 		    &(struct app_past){.is_scaled = true, .scale = a->target_len});
 	if (offer.is_known)
 		fields_save(o, offer_fields, OFFER_FIELDS, &offer);
+	if (a->unedited)
+		(void)json_object_set_new(o, "edit", json_integer(a->edit));
 	if (json_object_update_new(o, save_rejections(&a->rejected)) < 0 ||
+	    (a->unedited && json_object_set_new(o, "unedited", save_kept(a->unedited)) < 0) ||
 	    (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0)) {
 		json_decref(o);
 		return NULL;
@@ -225,20 +233,25 @@ static int
 load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 {
 	const json_t *previous = json_object_get(o, "previous");
+	const json_t *unedited = json_object_get(o, "unedited");
 	const char *wrong = fields_load(o, change_fields, CHANGE_FIELDS, &ret->past.deployed);
 	int r = wrong ? err_set(e, -EINVAL, "\"%s\" is invalid", wrong)
 	              : load_kept(json_object_get(o, "served"), &ret->served, e);
 
 	if (r < 0 || (previous && (r = load_kept(previous, &ret->previous, e)) < 0))
 		return r;
+	if (unedited && (r = load_kept(unedited, &ret->unedited, e)) < 0)
+		return r;
 	ret->name = ret->served.conf->apps[0]->name;
+	ret->past.edit = (unsigned)json_integer_value(json_object_get(o, "edit")) & INT_MAX;
 	if (fields_load(o, offer_fields, OFFER_FIELDS, &ret->offer))
 		ret->offer.is_known = false;
 	if (fields_load(o, scale_fields, SCALE_FIELDS, &ret->past))
 		ret->past.is_scaled = false;
 	if (fields_load(o, job_fields, JOB_FIELDS, &ret->past.job))
 		ret->past.job = (struct job_memory){0};
-	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
+	if ((previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0) ||
+	    (unedited && strcmp(ret->unedited.conf->apps[0]->name, ret->name) != 0))
 		return err_set(
 		    e, -EINVAL, "the previous release of %s is another app's", ret->name);
 	load_rejections(o, &ret->past.rejected);
@@ -257,10 +270,10 @@ static int
 load_apps(const json_t *o, struct recalled *ret, struct err *e)
 {
 	const json_t *apps = json_object_get(o, "apps");
+	json_int_t version = json_integer_value(json_object_get(o, "version"));
 	int r = 0;
 
-	if (json_integer_value(json_object_get(o, "version")) != FILE_VERSION ||
-	    !json_is_array(apps))
+	if (version < 1 || version > FILE_VERSION || !json_is_array(apps))
 		return err_set(e, -EINVAL, "it has an unknown format");
 	ret->apps = mem_calloc(json_array_size(apps) + 1, sizeof(*ret->apps));
 	if (!ret->apps)
@@ -278,6 +291,8 @@ load_apps(const json_t *o, struct recalled *ret, struct err *e)
 		r = load_app(json_array_get(apps, ret->len), a, e);
 		if (a->past.deployed.number > ret->last_change)
 			ret->last_change = a->past.deployed.number;
+		if (a->past.edit > ret->last_change)
+			ret->last_change = a->past.edit;
 	}
 	return r;
 }
@@ -306,6 +321,8 @@ recalled_done(struct recalled *all)
 	for (struct recalled_app *a = all->apps; a && a < all->apps + all->len; a++) {
 		release_unref(a->served.release);
 		release_unref(a->previous.release);
+		release_unref(a->unedited.release);
+		conf_unref(a->unedited.conf);
 		conf_unref(a->served.conf);
 		conf_unref(a->previous.conf);
 	}

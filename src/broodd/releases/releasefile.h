@@ -26,7 +26,7 @@ struct kept_release {
 
 struct recalled_app {
 	const char *name; /* belongs to served.conf */
-	struct kept_release served, previous;
+	struct kept_release served, previous, unedited;
 	struct offer_use offer; /* by the served release */
 	struct app_past past; /* without its targets */
 };

@@ -27,7 +27,7 @@ struct targets {
  * it has no `command`. Otherwise returns 0. running may be NULL. */
 int target_check_command(const struct app *running, const struct conf_app *app, struct err *e);
 
-/* The next four functions return 0, or a negative errno with e. The launches that they prepare belong to the
+/* The next five functions return 0, or a negative errno with e. The launches that they prepare belong to the
  * caller until the core has taken the event. */
 
 /* app is a section of conf. */
@@ -36,6 +36,9 @@ int target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 /* For a remembered release whose generation is_unprepared. */
 int target_prepare(
     struct loop *l, const struct generation *g, struct core_target *ret, struct err *e);
+/* For the code of g, a remembered release, with the only app of conf. It opens no socket yet. */
+int target_renew(struct loop *l, const struct generation *g, struct conf *conf,
+    struct core_target *ret, struct err *e);
 /* For an app of another master. saved is from launch_save(). */
 int target_load(struct loop *l, struct conf *conf, const struct conf_app *app, const json_t *saved,
     struct core_target *ret, struct err *e);

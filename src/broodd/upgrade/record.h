@@ -59,8 +59,8 @@ struct record_confs {
 
 /* Returns the member "old_defaults" for a saved configuration with these apps, or NULL without memory. */
 json_t *record_list_old_defaults(const struct conf_app *const *apps, size_t len);
-/* Parses one saved configuration: {"name", "text", "source", "old_defaults"}. Returns 0 with a reference, or a
- * negative errno with a text. */
+/* Parses one saved configuration: {"name", "text", "source", "old_defaults", "env_files"}. Returns 0 with a
+ * reference, or a negative errno with a text. */
 int record_parse_conf(const json_t *o, struct conf **ret, struct err *e);
 /* Supplies the configuration that record_open() returned. Call this before record_load_conf(). */
 void record_share_conf(struct record_confs *all, struct conf *in_force);

@@ -33,15 +33,17 @@ env_name_is_valid(const char *name)
 	return true;
 }
 
-int
-env_set(struct conf_app *app, const char *name, const char *value)
+static int
+set_variable(struct conf_app *app, const char *name, const char *value, bool is_from_file)
 {
 	struct conf_env *e;
 	char *copy;
 
 	for (size_t i = 0; i < app->env_len; i++) {
-		if (strcmp(app->env[i].name, name) == 0)
+		if (strcmp(app->env[i].name, name) == 0) {
+			app->env[i].is_from_file = is_from_file;
 			return set_text(&app->env[i].value, value);
+		}
 	}
 	if (app->env_len >= ENV_MAX)
 		return -E2BIG;
@@ -56,8 +58,15 @@ env_set(struct conf_app *app, const char *name, const char *value)
 		return -ENOMEM;
 	}
 	e->name = copy;
+	e->is_from_file = is_from_file;
 	app->env_len++;
 	return 0;
+}
+
+int
+env_set(struct conf_app *app, const char *name, const char *value)
+{
+	return set_variable(app, name, value, false);
 }
 
 /* A value of a file is passed on as it is: % is doubled so that conf_expand_worker() gives it back. */
@@ -70,7 +79,7 @@ set_verbatim(
 
 	for (size_t i = 0; i < len; i++)
 		str_add_n(&value, text[i] == '%' ? "%%" : text + i, text[i] == '%' ? 2 : 1);
-	r = str_failed(&value) ? -ENOMEM : env_set(v->base, name, str_text(&value));
+	r = str_failed(&value) ? -ENOMEM : set_variable(v->base, name, str_text(&value), true);
 	if (r == -E2BIG)
 		load_error(v->load, at, "more than %d variables", ENV_MAX);
 	str_free(&value);
@@ -221,7 +230,10 @@ load_file(const struct value *v, const char *path, char **ret_path,
 int
 env_load_file(const struct value *v, const char *path)
 {
-	return load_file(v, path, &((struct conf_app *)v->base)->env_file, take_file_lines);
+	struct conf_app *app = v->base;
+
+	app->env_file_at = app->dotenv.len;
+	return load_file(v, path, &app->env_file, take_file_lines);
 }
 
 const char *

@@ -12,6 +12,8 @@ src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/conftext.h \
 	src/lib/conf/diff.c \
 	src/lib/conf/env.c \
+	src/lib/conf/envreload.c \
+	src/lib/conf/envreload.h \
 	src/lib/conf/error.c \
 	src/lib/conf/excerpt.c \
 	src/lib/conf/excerpt.h \

@@ -217,7 +217,12 @@ class Commands:
         self.step.touched |= {*loose, "writer"}
         if self.is_in_place or not previous or any(bool(previous[a]) != bool(self.state[a]) for a in APPS):
             previous = None
-        code = self.run("rollback", *app.split(), may_fail=not previous or model.is_previous_pruned)
+        last = (self.project.query("history").get("history") or [{}])[-1]
+        is_after_failure = last.get("outcome") == "failed" or any(a.get("rejected_release") for a in model.status["apps"])
+        code = self.run("rollback", *app.split(), may_fail=not previous or model.is_previous_pruned or is_after_failure)
+        if code == 0 and not app and not self.other and self.project.breaks(self.project.link, "web") and (
+                self.project.link in model.rejected and self.project.layout == "link"):
+            self.ledger.complain("exit", "a rollback after a refused deploy exited 0")
         if not keep and (self.project.layout != "link" or model.dice.random() < 0.7):
             self.step.afterward.append(model.link_back)
         if self.other in CHANGERS or (self.other and code):

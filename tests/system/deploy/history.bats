@@ -80,7 +80,8 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	run -78 brood deploy
 	[[ $(last .cause) == *workres* && $(last .failure.kind) == refused ]]
 	project web api
-	brood rollback
+	ln -sfn releases/birch current
+	brood rollback --env-files current
 	[ "$(summary)" = "$all" ]
 	brood history --json | python3 "$TESTS_DIR/lib/shapes.py" history
 	[[ $(brood history) == *"deploy "*"web,api "*"birch "*"0123456789 "*" ok"* ]]

@@ -30,7 +30,7 @@ replay() {
 }
 
 @test "so does one that is deployed from releases/N" {
-	replay no-link 3 'deploy good' 'deploy web-crash' 'crash jobs TERM' rollback 'reboot clean' \
+	replay no-link 3 'deploy good' 'deploy web-crash' 'crash jobs TERM' rollback rollback 'reboot clean' \
 		'prune previous' rollback 'reload sock'
 }
 

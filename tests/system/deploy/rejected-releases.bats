@@ -411,8 +411,7 @@ job_runs() {
 	for _ in 1 2; do
 		reboot
 		runs web '1 new'
-		# The change of settings has displaced release 2, so its commands count as an edit.
-		run -1 brood apply
+		brood apply
 	done
 	brood deploy
 	runs web '2 new'

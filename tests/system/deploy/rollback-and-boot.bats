@@ -127,6 +127,7 @@ stop_unit() {
 		retry_until 30 unit_runs 2
 	done
 	web_has .rejected_release "$(pwd -P)/releases/3"
+	ln -sfn releases/2 current
 	brood rollback
 	runs 1
 	stop_unit

@@ -127,6 +127,7 @@ end_deploy() {
 	echo 'echo "ERROR no such table" >&2; exit 3' > releases/3/web
 	ln -sfn releases/3 current
 	run -1 brood deploy
+	ln -sfn releases/2 current
 	brood rollback
 	brood why web --json | json_holds '.details.last_error.release | endswith("/3")'
 	# After a flood, only the log file has the line, and it does not name the worker.

@@ -123,6 +123,7 @@ static const char *const event_kinds[EVENT_KIND_MAX] = {
     [EVENT_REFUSED] = "refused",
     [EVENT_PREPARED] = "prepared",
     [EVENT_RELINKED] = "relinked",
+    [EVENT_RENEWED] = "renewed",
     [EVENT_ACTIVITY] = "activity",
     [EVENT_REQUESTS] = "requests",
     [EVENT_MEMORY] = "memory",

@@ -81,6 +81,7 @@ struct op {
 	struct generation *target; /* RELOAD, RESTART, or NULL */
 	unsigned workers; /* SCALE */
 	int slot; /* DRAIN, RESUME: -1 = all */
+	enum env_files env_files; /* ROLLBACK */
 	bool automatic; /* SCALE: by autoscaling */
 	bool asked; /* by an operator, and not only by the first start */
 	bool is_retry; /* START: as in core_target */

@@ -66,6 +66,7 @@ op_new(enum op_kind kind, struct generation *target, const struct op_args *args,
 	op->target = target;
 	op->workers = args->workers;
 	op->slot = args->slot;
+	op->env_files = args->env_files;
 	op->automatic = args->reason != NULL;
 	op->phase = args->under_way ? PHASE_CANCELING : PHASE_QUEUED;
 	op->deploy = args->deploy;
@@ -136,7 +137,7 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 
 	if (op == a->ops)
 		timer_drop(&a->core->timers, &a->release.timer);
-	if (failed && g && a->served && g != a->served &&
+	if (failed && g && a->served && g != a->served && !op->step.undoes &&
 	    g->release.place == a->served->release.place)
 		a->refused_in_place_us = a->core->now_us;
 	if (failed && op == a->ops && op->step.stage != STAGE_NONE)

@@ -18,6 +18,7 @@ struct op_args {
 	unsigned workers; /* SCALE */
 	int slot; /* DRAIN, RESUME: -1 = all */
 	const char *reason; /* SCALE: why autoscaling asks for it; NULL if an operator does */
+	enum env_files env_files; /* ROLLBACK */
 	bool under_way; /* ROLLBACK: it cancels a change in progress, which the caller fails */
 	struct generation *generation; /* RELOAD: an existing generation, instead of `target` */
 	unsigned deploy; /* as in struct op */

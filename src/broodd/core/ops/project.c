@@ -311,13 +311,49 @@ is_undone(const struct app *a, unsigned change)
 	return false;
 }
 
-bool
-project_rolls_back(const struct app *a)
+/* What a rollback of the project undoes. */
+struct undoing {
+	unsigned change; /* that brought releases; 0 = none */
+	unsigned edit; /* that changed the values of environment files; 0 = none */
+	bool is_unclear; /* the operator has to choose between the two */
+};
+
+static struct undoing
+find_undoing(const struct core *c, enum env_files choice)
+{
+	unsigned change = find_last_change(c), edit = 0;
+
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->wanted != APP_GO && rollback_edit_of(a) > edit)
+			edit = rollback_edit_of(a);
+	if (choice == ENV_FILES_CURRENT || edit < change || edit <= c->deploy.last_removal)
+		return (struct undoing){.change = change};
+	/* One deploy has brought code to some apps, and only new values to others. */
+	if (edit == change)
+		return (struct undoing){
+		    .change = change, .edit = choice == ENV_FILES_OLD ? edit : 0};
+	if (choice == ENV_FILES_UNSAID && change != 0)
+		return (struct undoing){.is_unclear = true};
+	return (struct undoing){.edit = edit};
+}
+
+static struct generation *
+find_way_back(const struct app *a, struct undoing what)
+{
+	if (is_undone(a, what.change))
+		return rollback_target(a);
+	if (a->wanted != APP_GO && what.edit != 0 && rollback_edit_of(a) == what.edit)
+		return rollback_edit_target(a);
+	return NULL;
+}
+
+struct generation *
+project_find_way_back(const struct app *a, enum env_files choice)
 {
 	for (const struct app *other = a->core->apps; other; other = other->next)
 		if (is_changing(other))
-			return false;
-	return rollback_target(a) && is_undone(a, find_last_change(a->core));
+			return NULL;
+	return find_way_back(a, find_undoing(a->core, choice));
 }
 
 /* Returns an app whose previous release is in another place, or NULL. */
@@ -347,16 +383,17 @@ is_busy(const struct app *a)
 
 /* Returns true, with the reason in text, if the change cannot be undone as a whole. */
 static bool
-refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MAX])
+refuses_rollback(const struct core *c, struct undoing what, char text[ACTION_TEXT_MAX])
 {
+	unsigned change = what.change;
 	bool is_overwritten = change == 0 && c->deploy.last_overwrite > c->deploy.last_removal;
 	const struct app *moved = find_moved_app(c);
 
 	for (const struct app *a = c->apps; a; a = a->next) {
-		if (!is_undone(a, change))
+		if (!is_undone(a, change) && !find_way_back(a, what))
 			continue;
 		/* The app can return to its previous release, or be stopped if it never had one. */
-		if (!is_busy(a) && (rollback_target(a) || is_on_first_release(a)))
+		if (!is_busy(a) && (find_way_back(a, what) || is_on_first_release(a)))
 			continue;
 		text_format(text, "cannot roll back: %s %s", a->name,
 		    is_busy(a)
@@ -365,7 +402,11 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		          "release instead");
 		return true;
 	}
-	if (is_overwritten && moved)
+	if (change == 0 && what.edit != 0)
+		return false;
+	if (what.is_unclear)
+		text_set(text, ROLLBACK_UNCLEAR);
+	else if (is_overwritten && moved)
 		text_format(text,
 		    "cannot roll back all apps: one was restarted in place and may have new code; "
 		    "name each app instead, as in `brood rollback %s`",
@@ -407,27 +448,28 @@ take_back_changes(struct core *c, struct request *r)
 }
 
 static void
-roll_back(struct core *c, struct request *r)
+roll_back(struct core *c, enum env_files choice, struct request *r)
 {
 	struct op_args args = {.slot = -1, .is_step = true, .undoes = true};
-	unsigned change = find_last_change(c);
+	const struct undoing what = find_undoing(c, choice);
 	char text[ACTION_TEXT_MAX];
 
 	if (take_back_changes(c, r)) {
 		request_settle(c, r, false, "");
 		return;
 	}
-	if (refuses_rollback(c, change, text)) {
+	if (refuses_rollback(c, what, text)) {
 		request_settle(c, r, true, text);
 		return;
 	}
 	args.deploy = ++c->deploy.last;
 	for (struct app *a = c->apps; a; a = a->next) {
+		struct generation *g = find_way_back(a, what);
 		int rc;
 
-		if (!is_undone(a, change))
+		if (!g && !is_undone(a, what.change))
 			continue;
-		args.generation = rollback_target(a);
+		args.generation = g ? rollback_prefer_renewed(a, g, choice) : NULL;
 		args.workers = args.generation ? args.generation->workers : 0;
 		rc = opqueue_add(a, args.generation ? OP_RELOAD : OP_STOP, &args, r);
 		if (rc != 0)
@@ -459,7 +501,9 @@ project_operate(struct core *c, const struct event *ev)
 	if (!r)
 		return -ENOMEM;
 	if (ev->kind == EVENT_ROLLBACK) {
-		roll_back(c, r);
+		roll_back(c, ev->rollback.env_files, r);
+		for (struct app *a = c->apps; a; a = a->next)
+			generation_assign(c, &a->renewed, NULL);
 		return 0;
 	}
 	for (struct app *a = c->apps; a; a = a->next) {

@@ -5,7 +5,7 @@
 #ifndef BROOD_CORE_PROJECT_H
 #define BROOD_CORE_PROJECT_H
 
-#include <stdbool.h>
+#include "broodd/core/event.h"
 
 struct app;
 struct core;
@@ -16,8 +16,8 @@ struct event;
 int project_configure(struct core *c, const struct event *ev);
 /* Handles EVENT_ROLLBACK, EVENT_STOP, EVENT_DRAIN or EVENT_RESUME without an app. Returns 0 or -ENOMEM. */
 int project_operate(struct core *c, const struct event *ev);
-/* Returns true if a rollback of the project would return the app to rollback_target() now. The caller
+/* Returns the generation that a rollback of the project would give the app now, or NULL. The caller
  * checks that the files of that generation are intact before it sends the event. */
-bool project_rolls_back(const struct app *a);
+struct generation *project_find_way_back(const struct app *a, enum env_files choice);
 
 #endif

@@ -449,6 +449,10 @@ restore_parts(struct restorer *r, struct app *a)
 		from.served = NULL;
 	if (is_lost(x, from.previous))
 		from.previous = NULL;
+	if (is_lost(x, from.unedited))
+		from.unedited = NULL;
+	if (is_lost(x, from.renewed))
+		from.renewed = NULL;
 	if (is_lost(x, from.retired))
 		from.retired = NULL;
 	if (is_lost(x, from.release.of))

@@ -1,0 +1,240 @@
+/*
+ * Refuses a rollback that has nothing to undo, verifies the release that it returns to, and reads that
+ * release's environment files.
+ */
+#include "broodd/releases/wayback.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/project.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/release.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
+#include "broodd/releases/history.h"
+#include "broodd/releases/releasechoice.h"
+#include "broodd/releases/targets.h"
+#include "lib/conf/envreload.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+/* --- today's environment files -------------------------------------------------------------- */
+
+/* Returns the settings that name the environment files of g, or NULL if it has none. */
+static const struct conf_app *
+find_env_owner(const struct app *a, const struct generation *g)
+{
+	if (conf_app_has_env_files(g->conf))
+		return g->conf;
+	/* 0.9.1 stored only the values, so assume that the files were those of today. */
+	if (g->conf->has_old_defaults && g->release.code != a->generation->release.code &&
+	    conf_app_has_env_files(a->generation->conf))
+		return a->generation->conf;
+	return NULL;
+}
+
+static int
+reload_conf(const struct loop *l, const struct generation *g, const struct conf_app *owner,
+    struct conf **ret, struct err *e)
+{
+	const struct release *release = launch_get_release(g->launch);
+	const struct conf *old = launch_whole_conf(g->launch);
+	const struct env_reload what = {g->conf, owner, release->base};
+	const struct conf_source source = {.path = old->path,
+	    .label = l->options.source.label,
+	    .environ = l->options.source.environ,
+	    .check_owner = l->options.source.check_owner,
+	    .locate = release_locate_file,
+	    .locate_arg = release};
+	struct conf_errors errs = {0};
+	int r = conf_reload_env(&what, source, ret, &errs);
+
+	if (r < 0)
+		(void)err_set(e, r, "%s", errs.len > 0 ? errs.redacted[0] : strerror(-r));
+	conf_errors_free(&errs);
+	if (r == 0 && old->source && !((*ret)->source = mem_strdup(old->source))) {
+		conf_unref(*ret);
+		return err_set(e, -ENOMEM, "out of memory");
+	}
+	return r;
+}
+
+/* Offers the core g with the values that its environment files have now, if those differ. */
+static int
+renew(struct loop *l, const struct app *a, const struct generation *g, struct err *e)
+{
+	const struct conf_app *owner = find_env_owner(a, g);
+	struct event ev = {.kind = EVENT_RENEWED, .app = a->name};
+	struct conf *conf;
+	struct err cause;
+	int r;
+
+	if (!owner)
+		return 0;
+	r = reload_conf(l, g, owner, &conf, &cause);
+	if (r == 0) {
+		r = target_renew(l, g, conf, &ev.target, &cause);
+		conf_unref(conf);
+	}
+	if (r < 0)
+		return err_set(e, -ESTALE,
+		    "cannot roll back %s: %s; fix that, or add `--env-files old` for the stored values",
+		    a->name, cause.text);
+	if (ev.target.release.variables == g->release.variables)
+		launch_free(l, ev.target.launch);
+	else
+		loop_step(l, &ev);
+	return 0;
+}
+
+/* --- the release that comes back ------------------------------------------------------------ */
+
+/* Returns 0, or a negative errno with e. */
+static int
+check_files(const struct app *a, const struct generation *g, struct err *e)
+{
+	const char *file = NULL;
+	bool keeps_code = g->release.code == a->generation->release.code;
+	int r = release_verify(launch_get_release(g->launch), keeps_code, &file);
+
+	if (r < 0)
+		return err_set(e, -ESTALE, "cannot roll back %s: %s %s", a->name, file,
+		    r == -ENOENT ? "no longer exists" : "was modified in place");
+	return 0;
+}
+
+/* The sockets of its slots may have been closed. If one cannot be opened again, workers share one. */
+static void
+reopen_slots(struct loop *l, struct launch *launch, unsigned workers)
+{
+	struct err ignored;
+
+	(void)launch_open_slots(l, launch, workers, &ignored);
+}
+
+/* Every check comes before the first change. */
+static int
+prepare_project(struct loop *l, enum env_files choice, struct err *e)
+{
+	const struct generation *g;
+
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if ((g = project_find_way_back(a, choice)) && check_files(a, g, e) < 0)
+			return -ESTALE;
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		g = project_find_way_back(a, choice);
+		if (g && rollback_renews(a, g, choice) && renew(l, a, g, e) < 0)
+			return -ESTALE;
+	}
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if ((g = project_find_way_back(a, choice)))
+			reopen_slots(l, (a->renewed ? a->renewed : g)->launch, g->workers);
+	return 0;
+}
+
+void
+wayback_verify(struct loop *l, const struct action *act)
+{
+	const struct app *a = core_find_app(l->core, act->app);
+	const struct generation *g = a && act->verify.renews ? rollback_target(a) : NULL;
+	struct event ev = {.kind = EVENT_VERIFIED, .app = act->app, .worker = act->worker};
+	int r = release_verify(
+	    launch_get_release(act->launch), act->verify.keeps_code, &ev.verified.what);
+	struct err e;
+
+	ev.verified.intact = r == 0;
+	ev.verified.is_gone = r == -ENOENT;
+	if (r == 0 && g && renew(l, a, g, &e) < 0) {
+		ev.verified.intact = false;
+		ev.verified.is_explained = true;
+		ev.verified.what = e.text;
+	}
+	if (ev.verified.intact && act->verify.workers > 0)
+		reopen_slots(l, act->launch, act->verify.workers);
+	loop_step(l, &ev);
+}
+
+/* --- after a failed deploy ------------------------------------------------------------------ */
+
+static bool
+is_meant(const struct event *ev, const struct app *a)
+{
+	return !ev->app || strcmp(ev->app, a->name) == 0;
+}
+
+/* Returns true if every app is back on the release that it had before its last failure. */
+static bool
+has_recovered(const struct core *c, const struct event *ev)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (is_meant(ev, a) && !rollback_is_settled(a))
+			return false;
+	return true;
+}
+
+/* Returns 0, or -ESTALE with e if the app's link leads to a release that was refused. */
+static int
+check_link(const struct app *a, struct err *e)
+{
+	const struct generation *back = rollback_target(a);
+	struct str linked = {0};
+	int r = 0;
+
+	if (back && release_add_rejected(a, &linked, NULL) == REJECTION_FAILED &&
+	    strcmp(launch_release(back->launch), str_text(&linked)) != 0)
+		r = err_set(e, -ESTALE,
+		    "nothing to undo: %s was refused, and %s kept its release; to go back further, "
+		    "move the link back first",
+		    str_text(&linked), a->name);
+	str_free(&linked);
+	return r;
+}
+
+/* Returns true if the app has a way back, and nothing on disk shows that its last deploy has failed.
+ * A link does show that, so a user who has moved it back wants to go further. */
+static bool
+has_silent_failure(const struct loop *l, const struct app *a)
+{
+	bool is_elsewhere;
+
+	if (!a->served || (!rollback_target(a) && !rollback_edit_target(a)))
+		return false;
+	if (!history_ends_in_failed_deploy(
+	        l, a->name, launch_release(a->served->launch), &is_elsewhere))
+		return false;
+	return !is_elsewhere || launch_get_release(a->served->launch)->links.len == 0;
+}
+
+/* `brood deploy || brood rollback` must not undo the good deploy before the failed one. */
+static int
+check_last_deploy(const struct loop *l, const struct event *ev, struct err *e)
+{
+	if (!has_recovered(l->core, ev))
+		return 0;
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (is_meant(ev, a) && check_link(a, e) < 0)
+			return -ESTALE;
+	if (ev->rollback.env_files != ENV_FILES_UNSAID)
+		return 0;
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (is_meant(ev, a) && has_silent_failure(l, a))
+			return err_set(e, -ESTALE,
+			    "nothing to undo: the last deploy failed, and %s kept its release; to go "
+			    "back further, repeat this command",
+			    a->name);
+	return 0;
+}
+
+int
+wayback_prepare(struct loop *l, const struct event *ev, struct err *e)
+{
+	if (check_last_deploy(l, ev, e) < 0)
+		return -ESTALE;
+	/* One app's rollback may wait in its queue, so it asks for ACTION_VERIFY later. */
+	return ev->app ? 0 : prepare_project(l, ev->rollback.env_files, e);
+}
