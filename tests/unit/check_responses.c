@@ -217,6 +217,7 @@ START_TEST(only_a_heap_that_is_still_growing_is_reported)
 	uint64_t now_us = 0;
 	double from, to;
 
+	ck_assert_uint_gt(heaps[_i].grows_s, 0);
 	for (uint64_t s = 0; s <= heaps[_i].asked_s; s++) {
 		uint64_t grown_s = s < heaps[_i].grows_s ? s : heaps[_i].grows_s;
 		uint64_t kept = heaps[_i].growth_mb * MB * grown_s / heaps[_i].grows_s;

@@ -248,6 +248,21 @@ is_waiting() {
 	has_timed 0 0.1
 }
 
+@test "the metrics name the commit that was deployed, and count deploys by their result" {
+	echo 1111111 > "$T/REVISION"
+	web
+	echo 2222222 > "$T/REVISION"
+	has_metric "brood_app_release_info{app=\"web\",release=\"$T\",commit=\"1111111\"} 1"
+	ctl deploy
+	echo 3333333 > "$T/REVISION"
+	echo 'process.exit(1)' > "$T/plain.cjs"
+	run -1 ctl deploy
+	ctl upgrade
+	has_metric 'brood_app_release_info{.*commit="2222222"} 1'
+	has_metric 'brood_deploys_total{result="ok"} 1'
+	has_metric 'brood_deploys_total{result="failed"} 1'
+}
+
 traffic() {
 	"$top_builddir/tests/bench/load" -p "$PORT" -r 100 -d 0 -t 60000 > /dev/null 3>&- &
 	PIDS+=("$!")
