@@ -148,6 +148,7 @@ long_plain_system_tests = \
 	tests/system/libbrood/hello.bats \
 	tests/system/sockets/own-port-keys.bats \
 	tests/system/monitoring/page.bats \
+	tests/system/monitoring/page-live.bats \
 	tests/system/workers/schedule.bats \
 	tests/system/sockets/bind.bats \
 	tests/system/cli/errors.bats \
@@ -225,7 +226,9 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/health.py \
 	tests/system/programs/keeps_asking.py \
 	tests/system/programs/ledger.py \
+	tests/system/programs/devtools.cjs \
 	tests/system/programs/look.cjs \
+	tests/system/programs/tab.cjs \
 	tests/system/programs/messages/check.py \
 	tests/system/programs/messages/worker.cjs \
 	tests/system/programs/messages/worker.py \
