@@ -95,7 +95,6 @@ long_system_tests = \
 	tests/system/sockets/port-tests.bats \
 	tests/system/health/readiness.bats \
 	tests/system/health/waits.bats \
-	tests/system/health/waits.bats \
 	tests/system/health/own-connections.bats \
 	tests/system/master/faults-m.bats \
 	tests/system/workers/sleep.bats \
