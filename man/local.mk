@@ -15,6 +15,7 @@ manuals = \
 	man/brood-internals.7 \
 	man/brood-protocol.7 \
 	man/brood-security.7 \
+	man/brood-troubleshooting.7 \
 	man/brood-tutorial.7
 dist_man_MANS += $(manuals)
 EXTRA_DIST += man/manual.css man/deploys.svg man/status-page.png

@@ -15,7 +15,7 @@ struct port_sockets;
 struct str;
 struct term;
 
-/* Sets why["details"] (FINDINGS in brood(1)) in each of the reports, which are {"app", "why"}. The app is part of
+/* Sets why["details"] (see brood-protocol(7)) in each of the reports, which are {"app", "why"}. The app is part of
  * in->status. Leaves out what cannot be read. */
 void whydetails_collect(const struct cli *cli, const struct instance *in, const json_t *reports,
     const struct port_sockets *sockets);

@@ -11,7 +11,7 @@
 
 typedef bool ownlog_filter_fn(const void *arg, const char *path);
 
-/* Sets "files" and "omitted_files" (FINDINGS in brood(1)) for an app's status; usage_is_visible() must be true for its
+/* Sets "files" and "omitted_files" (brood-protocol(7)) for an app's status; usage_is_visible() must be true for its
  * master. Asks may_read before each access to a file. Leaves descriptors open, so call it in a child. */
 void ownlog_search(json_t *details, const json_t *app, ownlog_filter_fn *may_read, const void *arg);
 /* Returns the result of lasterror_search_finish() for one of `count` files that share the limits on reading,

@@ -10,7 +10,7 @@
 
 struct str;
 
-#define CATALOG_VERSION     1 /* of the whole store, as described in brood-deploy(7) */
+#define CATALOG_VERSION     1 /* of the whole store, as described in README */
 #define CATALOG_NUMBER_MAX  999999999
 #define CATALOG_COMMIT_SIZE 65 /* SHA-256 in hexadecimal, and a NUL */
 

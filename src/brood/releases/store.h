@@ -1,5 +1,5 @@
 /*
- * store: the directory DIR.brood, in which the releases of the clone DIR are kept. brood-deploy(7) describes its
+ * store: the directory DIR.brood, in which the releases of the clone DIR are kept. README describes its
  * files. Anybody may read it at any time, but only the holder of its lock changes it.
  */
 #ifndef BROOD_RELEASES_STORE_H

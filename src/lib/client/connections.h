@@ -29,7 +29,7 @@ void connections_add(const struct instance *items, size_t len, const struct port
 void connection_meter_done(struct connection_meter *meter);
 
 /* These functions take an app's status; usage_is_visible() must be true for its master.
- * See FINDINGS in brood(1) for the results. */
+ * See Details in brood-protocol(7) for the results. */
 /* Calls fn for each socket at the app's TCP addresses, in any state. */
 void connections_visit_clients(const json_t *app, const struct port_sockets *all,
     void (*fn)(void *arg, const struct port_socket *s), void *arg);

@@ -2,7 +2,15 @@
  * silentpeer: compares how long an app's clients have waited with how long its own connections have.
  *
  * An idle pool and a subscriber never count, because their server spoke last. A blocking read of a job queue
- * does, so one waiting connection for each worker is normal unless clients are piling up.
+ * does, so one waiting connection for each worker is normal unless clients are piling up. Waiting for Redis
+ * is normal too. It counts if clients began to queue at the same time, or if a local Redis has stopped reading.
+ *
+ * The finding can be wrong. Long polls that each wait on their own connection to the peer look like a hang. So
+ * can WebSocket clients, if the app also has idle connections to a message broker.
+ *
+ * It can also miss a hang: a query that follows the previous answer within a few milliseconds, a pool that
+ * keeps reconnecting to another host, or a client that gives up within five seconds and reconnects, as
+ * PostgreSQL's JDBC driver does.
  */
 #include "lib/client/silentpeer.h"
 

@@ -19,7 +19,7 @@ struct client_waits {
 	uint32_t longest_ms; /* with those that gave up; UINT32_MAX if unknown */
 };
 
-/* Returns a new "silent_peer" object (FINDINGS in brood(1)) for an app's status, or NULL.
+/* Returns a new "silent_peer" object (brood-protocol(7)) for an app's status, or NULL.
  * usage_is_visible() must be true for its master. */
 json_t *silentpeer_find(const json_t *app, const struct port_sockets *all);
 /* Makes that decision from the result of connections_list_peers(), which may be NULL. */

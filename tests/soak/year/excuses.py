@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 INTERNALS, DEPLOY, CONF = "man/brood-internals.7", "man/brood-deploy.7", "man/brood.conf.5"
+TROUBLE = "man/brood-troubleshooting.7"
 CLI, MASTER = "man/brood.1", "man/broodd.8"
 
 
@@ -30,7 +31,7 @@ class Excuse(enum.Enum):
     BUSY_MASTER = CLI, "The master is busy; try again."
     INTERRUPTED = DEPLOY, "A deploy continues if you interrupt the command, or if the master is upgraded or killed."
     OVERRULED = DEPLOY, "If you stop or roll back an app while it is being deployed, the whole deploy fails."
-    SUPERSEDED = DEPLOY, "Your command may find an earlier attempt still in progress"
+    SUPERSEDED = TROUBLE, "Your command may find an earlier attempt still in progress"
     NEW_WORKER_DIED = DEPLOY, "One new worker starts, and must stay up for a second."
     SCALED_CANARY = DEPLOY, "Scaling the app ends a canary that has not yet proved stable"
     UNKNOWN_EXIT_STATUS = MASTER, "If a release command was running during the crash, its reload therefore fails"
