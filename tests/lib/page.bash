@@ -3,7 +3,6 @@
 #
 #	follow_page NAME.7	all commands of man/NAME.7, one after the other, in this shell
 #	follow_page NAME.md	the same for the "console" blocks of a Markdown file
-#	follow_page NAME.md TAG	the same for its "console TAG" blocks
 #
 # In the page, a command stands in a literal display behind "$ ", together with the lines of its
 # here-document. Below it stands what it prints:
@@ -101,11 +100,11 @@ page_type() {
 	fi
 }
 
-# page_text PAGE [TAG]: a manual as it is displayed, or the "console" blocks of a Markdown file
+# page_text PAGE: a manual as it is displayed, or the "console" blocks of a Markdown file
 page_text() {
 	# shellcheck disable=SC2016 # Markdown's backquotes
 	case $1 in
-	*.md) sed -n '/^```console'"${2:+ $2}"'$/,/^```$/{/^```/!s/^/    /;p}' "$top_srcdir/$1" ;;
+	*.md) sed -n '/^```console$/,/^```$/{/^```/!s/^/    /;p}' "$top_srcdir/$1" ;;
 	*) "${MANDOC:-mandoc}" -T ascii "$top_srcdir/man/$1" | sed 's/.\x08//g' ;;
 	esac
 }

@@ -6,9 +6,10 @@ load ../../lib/page
 setup() {
 	REAL_HOME=$HOME # for npm's settings and cache
 	common_setup
-	need mandoc curl node jq
+	need mandoc curl node jq git
 	export NO_COLOR=1
 	mkdir -p "$HOME" bin
+	printf '[user]\nname = reader\nemail = reader@example.com\n' > "$HOME/.gitconfig"
 	# On a terminal, curl shows no progress for a short answer. In a file it does.
 	printf 'silent\nshow-error\n' > "$HOME/.curlrc"
 	printf '#!/bin/sh\nexit 127\n' > bin/systemctl # as if it were not installed
@@ -48,12 +49,12 @@ teardown() {
 	[ "$(get /)" = hello ]
 }
 
-# Installs the version of PM2 that the README names, once per build tree.
+# Installs the version of PM2 that brood-from-pm2(7) names, once per build tree.
 need_pm2() {
 	local version dir
 
 	need npm
-	version=$(sed -n 's/^Under PM2 \([0-9.]*\),.*/\1/p' "$top_srcdir/README.md")
+	version=$(sed -n 's/^Under PM2 \([0-9.]*\),.*/\1/p' "$top_srcdir/man/brood-from-pm2.7")
 	dir=$top_builddir/tests/npm/pm2-${version:?}
 	export PATH=$dir/node_modules/.bin:$PATH PM2_HOME=$T/pm2 PM2_DISABLE_VERSION_CHECK=1
 	# Without this file, PM2 reports its installation over the network.
@@ -64,12 +65,14 @@ need_pm2() {
 		need "$dir/node_modules/.bin/pm2"
 }
 
-@test "README.md: the bad release under PM2" {
+@test "brood-from-pm2(7): under PM2, a bad release exits 0 and takes the site down" {
 	need_pm2
 	echo "require('http').createServer((q, r) => r.end()).listen($PORT)" > shop.js
 	pm2 start shop.js -i 2 3>&-
 	retry_until 30 curl "http://127.0.0.1:$PORT/"
-	follow_page README.md pm2
+	echo 'require("./missing")' > shop.js
+	pm2 reload shop 3>&-
+	retry_until 30 page_prints "curl http://127.0.0.1:$PORT/" '^curl: '
 }
 
 @test "brood-tutorial(7)" {
@@ -97,24 +100,36 @@ need_pm2() {
 	follow_page brood-deploy.7
 }
 
+@test "brood-troubleshooting(7)" {
+	follow_page brood-troubleshooting.7
+}
+
 # The recipes use ports 80 and 443, sudo and sysctl. They run as an ordinary user in private network and mount
-# namespaces, so that none of this reaches the machine.
+# namespaces, so that none of this reaches the machine. The group "deploy" and the colleague "ann" exist only there.
 enter_sandbox() {
 	open_to_all
 	chown -R 65534:65534 "$HOME"
 	export BROOD_RUN_DIR=$HOME/run BROOD_STATE_DIR=$HOME/state XDG_CONFIG_HOME=$HOME/config
+	echo 'ann:x:64001:64001::/nonexistent:/bin/sh' | cat /etc/passwd - > "$T/passwd"
+	echo 'deploy:x:64002:ann' | cat - /etc/group > "$T/group"
 	spawn unshare --net --mount sh -ec 'ip link set lo up
+		mount --bind "$1/passwd" /etc/passwd; mount --bind "$1/group" /etc/group
 		mount -t tmpfs tmpfs /var/lib/nginx; mount -t tmpfs tmpfs /var/log/nginx
-		touch "$0"; exec sleep 1000' "$T/sandbox"
+		touch "$0"; exec sleep 1000' "$T/sandbox" "$T"
 	retry_until 20 test -e "$T/sandbox"
-	local enter="nsenter -t $SPAWNED --net --mount --wd=$HOME" program
+	local enter="nsenter -t $SPAWNED --net --mount --wd=." program
 
 	cat > "$T/bin/sudo" <<- END
 		#!/bin/sh
+		if [ "\$1 \$2" = "-u ann" ]; then
+			shift 2
+			exec $enter setpriv --reuid ann --regid 64001 --init-groups \\
+				env -u BROOD_RUN_DIR -u BROOD_STATE_DIR HOME=/nonexistent "\$@"
+		fi
 		exec $enter env BROOD_RUN_DIR=$RUN_DIR BROOD_STATE_DIR=$T/state "\$@"
 	END
 	chmod +x "$T/bin/sudo"
-	AS_USER="$enter setpriv --reuid 65534 --regid 65534 --clear-groups"
+	AS_USER="$enter setpriv --reuid 65534 --regid 65534 --groups 64002"
 	for program in brood curl node; do
 		eval "$program() { \$AS_USER $program \"\$@\"; }"
 	done
@@ -134,10 +149,12 @@ enter_sandbox() {
 
 	for topic in howto brood-howto; do
 		run -0 brood help "$topic"
-		[[ $output == BROOD-HOWTO* && $output == *TROUBLESHOOTING* ]]
+		[[ $output == BROOD-HOWTO* && $output == *'SEND ALERTS'* ]]
 	done
 	run -0 brood help health
 	[[ $output == BROOD-HEALTH* ]]
+	run -0 brood help troubleshooting
+	[[ $output == BROOD-TROUBLESHOOTING* ]]
 	run -0 brood help conf
 	[[ $output == BROOD.CONF* ]]
 	run -64 brood help ../man/brood
