@@ -95,7 +95,9 @@ gate() {
 	version cedar 'if'
 	run -1 brood deploy
 	[[ $output == *"release 3 failed after"*"not deployed: the build exited with code 2" ]]
-	run -1 brood rollback
+	brood rollback
+	runs amber
+	brood rollback --to 2
 	echo 'workres = 2' >> brood.conf
 	version typo
 	run -78 brood deploy
