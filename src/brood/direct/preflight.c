@@ -21,7 +21,6 @@
 
 #define BATCH_MAX 32 /* programs that one broodd tests; each takes a descriptor */
 
-/* `brood run` only warns, because earlier versions ran the file regardless. */
 int
 preflight_check_rival(const struct cli *cli, const char *file)
 {
@@ -29,7 +28,7 @@ preflight_check_rival(const struct cli *cli, const char *file)
 
 	if (rival.pid == 0)
 		return CLI_OK;
-	if (cli->dry_run || cli->verb->file == FILE_RUNS || !rival.is_credible) {
+	if (cli->dry_run || !rival.is_credible) {
 		cli_hint(cli,
 		    "warning: %ssupervisord (pid %d) is still running %s; stop it, or every program will run twice",
 		    rival.is_credible ? "" : "another user's ", (int)rival.pid, file);

@@ -186,6 +186,7 @@ plans() {
 		run -1 brood apply "$F"
 		[[ $output == *"supervisord (pid $(< pid))"* ]]
 		run -1 brood start conf.d/a.conf
+		run -1 timeout 60 brood run "$F"
 		run -0 brood apply --dry-run "$F"
 		[[ $output == *"warning: supervisord"* ]]
 		kill "$(< pid)"

@@ -144,7 +144,7 @@ take_standby_seats(struct app *a, const struct event *ev)
 			a->slots[i]->seat = old->slots[i]->seat ^ 1;
 }
 
-/* Gives a new app the number of workers that an operator chose under an earlier master. Its first operation
+/* Gives a new app the number of workers that an operator chose under the previous master. Its first operation
  * then keeps that number, as a reload does. */
 static void
 recall_scale(struct app *a, unsigned workers)
