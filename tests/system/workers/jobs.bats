@@ -324,8 +324,7 @@ END
 	[ "$status" = 0 ]
 	[ "$(get /)" = hello ]
 	# Only the new worker is meant to run out of time.
-	sed -i 's/^ready_timeout = .*/ready_timeout = 3s/' "$RUN_DIR/web.conf"
-	run -1 ctl reload
+	run -1 ctl reload --set ready_timeout=3s
 	[[ $output == *"is not listening on *:$PORT"* ]]
 	[ "$(get /)" = hello ]
 	run -0 ctl shutdown
