@@ -87,6 +87,8 @@ int cmd_metrics(const struct cli *cli, struct target *t);
 /* probeverb.c */
 int cmd_probe(const struct cli *cli, struct target *t);
 int cmd_stack(const struct cli *cli, struct target *t);
+int cmd_profile(const struct cli *cli, struct target *t);
+int cmd_heap(const struct cli *cli, struct target *t);
 
 /* doctor.c */
 int cmd_doctor(const struct cli *cli, struct target *t);

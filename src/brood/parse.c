@@ -143,9 +143,11 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		cli->names = true;
 		return 0;
 	case FLAG_OUTPUT:
+	case FLAG_SAVE_AS:
 		cli->output = value;
 		return 0;
 	case FLAG_FORCE:
+	case FLAG_FORCE_SNAPSHOT:
 		cli->force = true;
 		return 0;
 	case FLAG_ENV:
@@ -190,6 +192,22 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 			return cli_fail(
 			    cli, -1, "--env-files must be old or current, not \"%s\"", value);
 		cli->env_choice = value;
+		return 0;
+	case FLAG_FOR:
+		if (units_parse_duration_ms(value, &cli->duration_ms) < 0 || cli->duration_ms == 0 ||
+		    cli->duration_ms > TIMEOUT_MAX_MS)
+			return cli_fail(cli, -1,
+			    "--for must be a duration such as 30s or 5m, not \"%s\"", value);
+		return 0;
+	case FLAG_PID:
+		if (units_parse_uint(value, INT32_MAX, &cli->pid) < 0 || cli->pid == 0)
+			return cli_fail(cli, -1, "--pid must be a process ID, not \"%s\"", value);
+		return 0;
+	case FLAG_SNAPSHOT:
+		cli->snapshot = true;
+		return 0;
+	case FLAG_IN_PLACE:
+		cli->in_place = true;
 		return 0;
 	case FLAG_SECRETS:
 		cli->secrets = true;

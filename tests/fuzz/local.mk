@@ -76,6 +76,11 @@ tests_fuzz_fuzz_statusline_SOURCES = tests/fuzz/fuzz_statusline.c $(fuzz_driver)
 tests_fuzz_fuzz_statusline_LDADD = $(MASTER_LIBS)
 tests_fuzz_fuzz_statusline_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_recording
+tests_fuzz_fuzz_recording_SOURCES = tests/fuzz/fuzz_recording.c $(fuzz_driver)
+tests_fuzz_fuzz_recording_LDADD = $(CLI_LIBS)
+tests_fuzz_fuzz_recording_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_threaddump
 tests_fuzz_fuzz_threaddump_SOURCES = tests/fuzz/fuzz_threaddump.c $(fuzz_driver)
 tests_fuzz_fuzz_threaddump_LDADD = $(PROTO_LIBS)

@@ -191,6 +191,8 @@ LISTED = {
 }
 
 FRAME = {"function": TEXT, "file": TEXT, "line?": COUNT, "guessed?": BOOL}
+FUNCTIONS = List({"function": TEXT, "file?": TEXT, "line?": COUNT, "self": COUNT, "total": COUNT})
+LIVE_MEMORY = {"heap_bytes": COUNT, "buffer_bytes": COUNT}
 PROCESS = {
     "pid": COUNT, "command": TEXT, "runtime": one_of("node libbrood python ruby jvm go native"),
     "state": one_of("idle busy blocked running waiting stopped gone"),
@@ -230,6 +232,9 @@ SHAPES = {
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT,
                                                  "is_over?": BOOL})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
+    "recording": {"app": TEXT, "slot": COUNT, "pid": COUNT, "kind": TEXT, "file": TEXT, "file_bytes": COUNT,
+                  "exited": BOOL, "duration_ms?": COUNT, "total?": COUNT, "functions?": FUNCTIONS,
+                  "app_functions?": FUNCTIONS, "before?": LIVE_MEMORY, "after?": LIVE_MEMORY},
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
     "message": {"message": TEXT, "running?": BOOL, "endless?": BOOL, "warnings?": WARNINGS},
     "apply": {"message": TEXT, "plan": PLAN, "sections?": SECTIONS, "warnings?": WARNINGS},

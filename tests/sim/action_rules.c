@@ -6,6 +6,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "broodd/core/slots/heapdump.h"
+
 void
 judge_oom_note(struct sim *s, worker_id w)
 {
@@ -236,6 +238,8 @@ judge_stop(struct sim *s, const struct proc *p, const struct action *a)
 	    w->step != LEAVE_SIGNALLED || !p->cut || s->core->shutdown >= SHUTDOWN_QUICK ||
 	    s->now >= w->drain.started_us + conf->stop_timeout_ms * MS / 2)
 		return;
+	if (heapdump_is_cause(w))
+		return; /* its drain may have timed out before stop_timeout started over */
 	if (!p->emptied && w->generation->plan.addressable)
 		wrong(s, "a stop signal while connections wait at the worker's seat");
 	if (!p->quiet && (conf->drain == DRAIN_QUIET ||

@@ -12,6 +12,7 @@
 #include "comeback.h"
 #include "database.h"
 #include "draining.h"
+#include "heapdumps.h"
 #include "jobs.h"
 #include "latefailure.h"
 #include "listeners.h"
@@ -223,6 +224,16 @@ live_with_slow_drains(uint64_t seed, struct sim_coverage *cov, FILE *log)
 }
 
 static const char *
+live_with_heapdump(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a heap snapshot begins");
+	live_with_heap_snapshot(s);
+	return sim_finish(s);
+}
+
+static const char *
 live_with_database(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
 	struct sim *s = sim_new(seed, cov, log);
@@ -296,6 +307,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_suspect(seed, cov, log);
 	if (!what && seed % 40 == 16)
 		return live_with_late_database(seed, cov, log);
+	if (!what && seed % 40 == 36)
+		return live_with_heapdump(seed, cov, log);
 	if (!what && seed % 5 == 3)
 		return live_with_own_ports(seed, cov, log);
 	if (what || (seed % 10 != 1 && seed % 20 != 17))

@@ -34,6 +34,7 @@ short_plain_system_tests = \
 	tests/system/hosts/doctor.bats \
 	tests/system/hosts/saved-instances.bats \
 	tests/system/deploy/reload-restart-wake.bats \
+	tests/system/node/profile.bats \
 	tests/system/launch/differences.bats \
 	tests/system/sockets/addresses.bats \
 	tests/system/libbrood/service.bats \
@@ -210,6 +211,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/stopping \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
+	tests/node/sourcemap.test.cjs \
 	tests/system/programs/accept-order.cjs \
 	tests/system/programs/addresswalk.py \
 	tests/system/programs/asio_server.cc \
@@ -217,6 +219,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/binds.py \
 	tests/system/programs/cluster.js \
 	tests/system/programs/early.py \
+	tests/system/programs/leaky.cjs \
 	tests/system/programs/echo.py \
 	tests/system/programs/einhorn.rb \
 	tests/system/programs/failing.cjs \

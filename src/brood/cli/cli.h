@@ -52,6 +52,8 @@ struct cli {
 	bool close_ports;
 	bool json, no_wait, update_env, follow, help, names, force, dry_run, watch, sandbox, no_offer;
 	bool secrets;
+	bool snapshot, in_place;
+	uint64_t duration_ms, pid; /* --for and --pid; 0 = not given */
 	uint64_t canary, hold_ms; /* 0 = not given */
 	uint64_t release; /* --to; 0 = not given */
 	const char *env_choice; /* of --env-files: "old", "current" or NULL */

@@ -16,6 +16,11 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/commands/needs.c \
 	src/brood/commands/needs.h \
 	src/brood/commands/probeverb.c \
+	src/brood/commands/profilereport.c \
+	src/brood/commands/profilereport.h \
+	src/brood/commands/profileverb.c \
+	src/brood/commands/recording.c \
+	src/brood/commands/recording.h \
 	src/brood/commands/show.c \
 	src/brood/commands/stackverb.c \
 	src/brood/commands/stopall.c \

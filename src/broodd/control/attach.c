@@ -15,9 +15,9 @@
 
 static void on_output(void *arg, pid_t pid, const char *data, size_t len);
 
-/* Tells the core whether anybody is attached to the worker, and subscribes to the terminals as needed. */
-static void
-report_attached(struct control *ctl, worker_id worker)
+/* This also subscribes to the terminals as needed. */
+void
+attach_report(struct control *ctl, worker_id worker)
 {
 	struct event ev = {.kind = EVENT_ATTACHED, .worker = worker};
 	const struct proc *p = procs_find(ctl->loop, worker);
@@ -27,6 +27,11 @@ report_attached(struct control *ctl, worker_id worker)
 	DL_FOREACH (ctl->clients, c) {
 		is_needed |= c->attached != 0;
 		ev.attached.is_attached |= c->attached == worker;
+		if (c->recording.worker != worker)
+			continue;
+		ev.attached.is_attached = true;
+		ev.attached.takes_snapshot |= c->recording.is_snapshot;
+		ev.attached.wants_replacement |= c->recording.retired_ms != 0;
 	}
 	output_mirror(ctl->loop->output, is_needed ? on_output : NULL, ctl);
 	if (p && !p->ended)
@@ -41,7 +46,7 @@ attach_end(struct client *c)
 	c->attached = 0;
 	c->attached_pid = 0;
 	if (worker)
-		report_attached(c->control, worker);
+		attach_report(c->control, worker);
 }
 
 static void
@@ -104,7 +109,7 @@ attach_begin(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	output_source_add_screen(p->output, &screen);
 	send_output(c, str_text(&screen), screen.len);
 	str_free(&screen);
-	report_attached(c->control, p->worker);
+	attach_report(c->control, p->worker);
 	return NULL;
 }
 
@@ -158,8 +163,10 @@ attach_resume(struct control *ctl)
 	struct client *c;
 
 	DL_FOREACH (ctl->clients, c) {
+		if (c->recording.worker)
+			attach_report(ctl, c->recording.worker);
 		if (c->attached && find_terminal(c, c->attached))
-			report_attached(ctl, c->attached);
+			attach_report(ctl, c->attached);
 		else if (c->attached)
 			send_end(c);
 	}

@@ -13,6 +13,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/heap.h"
 #include "lib/util/mem.h"
+#include "lib/util/passfd.h"
 #include "broodd/control/client.h"
 #include "lib/proto/msg.h"
 #include "broodd/control/control.h"
@@ -26,7 +27,8 @@ static void on_ready(uv_poll_t *poll, int status, int events);
 bool
 client_is_idle(const struct client *c)
 {
-	return !c->waiters && !c->asks && !c->logs.on && !c->events.on && !c->attached;
+	return !c->waiters && !c->asks && !c->logs.on && !c->events.on && !c->attached &&
+	       !c->recording.worker;
 }
 
 /* Runs before the loop sleeps, so that all answers of this turn are written at once. */
@@ -60,6 +62,7 @@ client_drop(struct client *c)
 	waiters_free(c);
 	asks_free(c);
 	attach_end(c);
+	record_end(c);
 	follow_end_run(c);
 	c->logs.on = c->events.on = false;
 	mem_free(c->logs.gaps);
@@ -147,7 +150,7 @@ client_on_eof(struct client *c)
 {
 	c->eof = true;
 	(void)uv_timer_stop(&c->deadline);
-	if (c->logs.on || c->events.on || c->attached)
+	if (c->logs.on || c->events.on || c->attached || c->recording.worker)
 		client_drop(c);
 	else
 		client_touch(c);
@@ -205,8 +208,12 @@ client_write(struct client *c)
 	ssize_t n;
 
 	while (written < c->out.len) {
-		n = send(c->fd, c->out.data + written, c->out.len - written,
-		    MSG_DONTWAIT | MSG_NOSIGNAL);
+		struct iovec part = {c->out.data + written, c->out.len - written};
+		struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
+		union passfd_room room;
+
+		passfd_attach(&message, &room, c->passed_fd);
+		n = sendmsg(c->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0 && errno != EAGAIN)
@@ -214,6 +221,7 @@ client_write(struct client *c)
 		if (n < 0)
 			break;
 		written += (size_t)n;
+		fd_close(&c->passed_fd);
 	}
 	if (written > 0)
 		str_consume(&c->out, written);
@@ -284,6 +292,7 @@ client_admit(struct control *ctl, int fd, enum ctl_role role)
 	c->control = ctl;
 	c->poll.data = c->deadline.data = c;
 	c->fd = fd;
+	c->passed_fd = -1;
 	c->role = role;
 	c->active_us = clock_now_us();
 	frame_reader_init(&c->reader, RPC_REQUEST_MAX);

@@ -70,6 +70,15 @@ struct follow {
 	size_t gaps_len;
 };
 
+/* What a client has asked of a worker's recorder. */
+struct recording {
+	worker_id worker; /* 0 = nothing */
+	bool is_snapshot;
+	uint64_t retired_ms; /* wall clock: when it asked for the worker's replacement, or 0 */
+	struct stack_capture *capture; /* until the request is answered */
+	json_t *id, *result; /* of that request, owned */
+};
+
 struct client {
 	struct control *control;
 	struct client *prev, *next;
@@ -85,6 +94,8 @@ struct client {
 	struct follow logs, events;
 	worker_id attached; /* to the terminal of this worker; 0 = none */
 	pid_t attached_pid;
+	struct recording recording;
+	int passed_fd; /* goes out with the next bytes of `out`; -1 = none */
 	bool touched;			/* clients_flush() has to look at this client */
 	bool eof;			/* the client sends nothing more, but may wait for an answer */
 	bool awaits_exit;		/* it has asked for a shutdown */
@@ -150,8 +161,15 @@ void asks_free(struct client *c);
 const char *attach_begin(struct client *c, const struct ctl_plan *plan, const json_t *id);
 const char *attach_input(struct client *c, const struct ctl_plan *plan, const json_t *id);
 void attach_end(struct client *c);
+/* Tells the core whether any client is attached to the worker, or is recording it. */
+void attach_report(struct control *ctl, worker_id worker);
 /* Call this when the clients of another master have been taken over. */
 void attach_resume(struct control *ctl);
+
+/* recorder.c. These two answer the request, now or later, and return NULL, or return the reason for refusing it. */
+const char *record_begin(struct client *c, const struct ctl_plan *plan, const json_t *id);
+const char *record_retire(struct client *c, const json_t *id);
+void record_end(struct client *c);
 
 /* follow.c */
 void follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id);

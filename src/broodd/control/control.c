@@ -431,6 +431,9 @@ static const struct field client_fields[] = {
     FOLLOW("events_slot", events.slot, FIELD_INT),
     FIELD_OF(struct client, "attached", attached, FIELD_UINT, UINT32_MAX),
     FOLLOW("attached_pid", attached_pid, FIELD_INT),
+    FIELD_OF(struct client, "recorded", recording.worker, FIELD_UINT, UINT32_MAX),
+    FOLLOW("snapshot", recording.is_snapshot, FIELD_BOOL),
+    FOLLOW("retired_ms", recording.retired_ms, FIELD_UINT),
 };
 
 #define CLIENT_FIELDS (sizeof(client_fields) / sizeof(*client_fields))

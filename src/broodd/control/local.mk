@@ -12,6 +12,7 @@ src_broodd_control_libcontrol_a_SOURCES = \
 	src/broodd/control/follow.c \
 	src/broodd/control/outcome.c \
 	src/broodd/control/outcome.h \
+	src/broodd/control/recorder.c \
 	src/broodd/control/request.c \
 	src/broodd/control/rollbackcheck.c \
 	src/broodd/control/rollbackcheck.h

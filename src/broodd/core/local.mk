@@ -35,8 +35,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/evidence.h \
 	src/broodd/core/life/health.c \
 	src/broodd/core/life/health.h \
-	src/broodd/core/life/heapdump.c \
-	src/broodd/core/life/heapdump.h \
 	src/broodd/core/life/leave.c \
 	src/broodd/core/life/leave.h \
 	src/broodd/core/life/oom.c \
@@ -91,6 +89,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/slots/giveup.h \
 	src/broodd/core/slots/jobmemory.c \
 	src/broodd/core/slots/jobmemory.h \
+	src/broodd/core/slots/heapdump.c \
+	src/broodd/core/slots/heapdump.h \
 	src/broodd/core/slots/outage.c \
 	src/broodd/core/slots/outage.h \
 	src/broodd/core/slots/relink.c \

@@ -40,6 +40,8 @@ void worker_free(struct worker *w);
 /* The only function that writes the state. Returns false, and changes nothing, if names.c does not
  * allow the transition. It drops the old state's deadline, because each state sets its own. */
 bool worker_set_state(struct worker *w, enum worker_state to, const char *reason);
+/* Returns true if w is its slot's worker, and can keep running while a replacement starts. */
+bool worker_can_overlap(const struct worker *w);
 /* Asks for the replacement of a ready worker, `after_us` from now. */
 void worker_want_replacement(
     struct worker *w, enum cause cause, const char *reason, uint64_t after_us);
