@@ -251,6 +251,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/server.py \
 	tests/system/programs/take.py \
 	tests/system/programs/talk.py \
+	tests/system/programs/timed.cjs \
 	tests/system/programs/troubled.cjs \
 	tests/system/programs/wsgi.py
 
