@@ -10,6 +10,7 @@ manuals = \
 	man/brood-from-supervisord.7 \
 	man/brood-glossary.7 \
 	man/brood-health.7 \
+	man/brood-hosts.7 \
 	man/brood-howto.7 \
 	man/brood-import.7 \
 	man/brood-internals.7 \

@@ -1,5 +1,5 @@
 # An app in three pods, each with brood as PID 1, behind one Service. It goes with app/brood.conf, and
-# brood-deploy(7) explains the probes and timeouts.
+# brood-hosts(7) explains the probes and timeouts.
 #
 #	kubectl apply -f kubernetes.yaml
 apiVersion: apps/v1

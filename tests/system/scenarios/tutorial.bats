@@ -100,6 +100,10 @@ need_pm2() {
 	follow_page brood-deploy.7
 }
 
+@test "brood-hosts(7)" {
+	follow_page brood-hosts.7
+}
+
 @test "brood-troubleshooting(7)" {
 	follow_page brood-troubleshooting.7
 }
