@@ -20,12 +20,12 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/bench/logging tests/bench/node/logging.cjs tests/bench/node/deploys.cjs tests/bench/node/deploys-chart.cjs \
 	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
-	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
+	tests/bench/apps.py tests/bench/releases.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
 	tests/soak/bad_releases.py tests/soak/tls.py
 EXTRA_DIST += tests/soak/year/__main__.py tests/soak/year/app.py tests/soak/year/commands.py tests/soak/year/excuses.py \
 	tests/soak/year/faults.py tests/soak/year/ledger.py tests/soak/year/logs.py tests/soak/year/model.py \
 	tests/soak/year/oracle.py tests/soak/year/plan.py tests/soak/year/project.py tests/soak/year/system.py \
-	tests/soak/year/visitors.py tests/soak/year/walk.py tests/soak/year/web.cjs
+	tests/soak/year/built.py tests/soak/year/visitors.py tests/soak/year/walk.py tests/soak/year/web.cjs
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
@@ -39,7 +39,8 @@ soak: all $(check_PROGRAMS)
 	PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
 		python3 $(abs_top_srcdir)/tests/soak/sleep.py 1000
 	for run in '--seed 1 --minutes 15' '--seed 2 --unsteered' '--seed 3 --layout in-place' \
-		'--seed 4 --layout own-conf' '--seed 5 --layout no-link' '--seed 6 --layout spelled'; do \
+		'--seed 4 --layout own-conf' '--seed 5 --layout no-link' '--seed 6 --layout spelled' \
+		'--seed 7 --layout built --minutes 20'; do \
 		PATH=$(abs_top_builddir):$$PATH python3 -B $(abs_top_srcdir)/tests/soak/year --minutes 5 $$run || exit; \
 	done
 
@@ -61,6 +62,7 @@ bench: all $(check_PROGRAMS)
 		$(abs_top_srcdir)/tests/bench/defaults
 	python3 $(abs_top_srcdir)/tests/bench/sleep.py $(abs_top_builddir)
 	PATH=$(abs_top_builddir):$$PATH python3 $(abs_top_srcdir)/tests/bench/apps.py
+	PATH=$(abs_top_builddir):$$PATH python3 $(abs_top_srcdir)/tests/bench/releases.py
 	PATH=$(abs_top_builddir):$$PATH python3 $(abs_top_srcdir)/tests/bench/waiting.py $(WAITING_FLAGS)
 
 # What the parts of libbrood cost beside Node, Go and nginx.

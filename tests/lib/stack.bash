@@ -3,13 +3,15 @@
 #
 #	stack_open NAME		for setup: installs brood, copies the recipe, and creates its database
 #	stack_close		for teardown
-#	stack_lives		the test
+#	stack_lives		the test, with releases that the user makes
+#	stack_adopts_releases	the test, with a git clone that gets a [releases] section
 #
 # The test file defines these functions, which run in the directory of a new release:
 #	install_release		prepares a copy of the recipe's code
 #	add_title		adds the column "title", and code that sets it to "new"
 #	add_bad_migration	adds a migration that runs $BAD_SQL
-# It also sets STEP, the app that migrates; TABLE, which has the notes; and MIGRATED, a line that the
+#	add_uploads		makes the site write each note to a file in uploads/, too
+# It also sets BUILD, the command that does what install_release does; STEP, the app that migrates; TABLE, which has the notes; and MIGRATED, a line that the
 # deploy shows when it adds the column. WEB_WORKERS is the value of `workers` for the site.
 
 # shellcheck disable=SC2034 # the test files use it
@@ -108,15 +110,19 @@ has_all_notes() {
 		cmp -s - <(sort "$T/accepted")
 }
 
-# stack_runs N: every process of the site and of the worker is in that release.
 stack_runs() {
+	stack_runs_in "$DIR/releases/$1"
+}
+
+# stack_runs_in DIRECTORY: every process of the site and of the worker is there.
+stack_runs_in() {
 	local pid pids
 
 	pids=$(as_user brood status --json |
 		jq -r '.apps[] | select(.name == "web" or .name == "worker") | .slots[].worker.pid')
 	[ "$(wc -w <<< "$pids")" = $((WEB_WORKERS + 1)) ]
 	for pid in $pids; do
-		[ "$(as_user readlink "/proc/$pid/cwd")" = "$DIR/releases/$1" ]
+		[ "$(as_user readlink "/proc/$pid/cwd")" = "$1" ]
 	done
 }
 
@@ -198,4 +204,88 @@ stack_lives() {
 	post_note booted
 	retry_until 90 has_all_notes
 	has_titles
+}
+
+# stack_commit [FUNCTION...]: changes the code in the clone, and commits it.
+stack_commit() {
+	local change
+
+	cd app || return 1
+	for change; do "$change"; done
+	cd "$DIR" || return 1
+	echo $((COMMITS += 1)) > app/version
+	as_user git add --all
+	as_user git -c user.name=test -c user.email=test@example.com commit -qm "version $COMMITS"
+}
+
+# releases_are TEXT: `brood releases` lists exactly these, as in "2:served 3:live", and no other is on disk.
+releases_are() {
+	local listed
+
+	listed=$(as_user brood releases --json | jq -r '[.releases[] | "\(.release):\(.state)"] | join(" ")')
+	[ "$listed" = "$1" ] && [ "$(find "$DIR.brood/releases" -mindepth 1 -maxdepth 1 | wc -l)" = "$(wc -w <<< "$1")" ]
+}
+
+has_all_uploads() {
+	sort app/uploads/* | cmp - <(sort "$T/accepted")
+}
+
+# shellcheck disable=SC2154 # run sets output
+stack_adopts_releases() {
+	local databases
+
+	need git
+	rmdir releases
+	sed -i 's/^directory = current/directory = app/' brood.conf
+	printf '%s\n' data uploads node_modules __pycache__ > .gitignore
+	as_user mkdir app/uploads
+	as_user git init -q
+	stack_commit install_release add_uploads
+	as_user brood deploy
+	databases=$(database_pids)
+	load_on first
+	retry_until 60 test -s "$T/accepted"
+
+	printf '[releases]\nbuild = cd app && %s\nkeep = 2\n' "$BUILD" >> brood.conf
+	stack_commit
+	run_failing as_user brood deploy
+	[[ $output == *app/uploads* && $output == *data* ]]
+	stack_runs_in "$DIR/app"
+
+	echo 'shared = data/ app/uploads/' >> brood.conf
+	stack_commit
+	as_user brood deploy
+	stack_runs_in "$DIR.brood/releases/2/app"
+	stack_commit
+	as_user brood deploy
+
+	stack_commit add_title
+	run -0 as_user brood deploy
+	[[ $output == *"$MIGRATED"* ]]
+	retry_until 60 has_titles
+	retry_until 60 releases_are "3:served 4:live"
+
+	stack_commit add_bad_migration
+	run -1 as_user brood deploy
+	[[ $output == *'relation "no_such_table" does not exist'* ]]
+	run -1 as_user brood rollback
+	stack_runs_in "$DIR.brood/releases/4/app"
+
+	SINCE=$(($(wc -l < "$BROOD_STATE_DIR/$NAME.log") + 1))
+	as_user brood rollback --to 3
+	stack_runs_in "$DIR.brood/releases/3/app"
+	retry_until 60 releases_are "3:live 4:rolled_back 5:refused"
+	load_off
+	[ "$(database_pids)" = "$databases" ]
+
+	# The clone has a bad migration, and the schema is newer than the live release.
+	as_user brood shutdown --all
+	(cd / && as_user brood start all)
+	stack_runs_in "$DIR.brood/releases/3/app"
+	run -1 has_logged " $STEP\.0 (out|err) .*[Mm]igrat"
+	post_note booted
+	retry_until 90 has_all_notes
+	has_all_uploads
+	[ "$(stack_sql "SELECT count(*) FROM $TABLE")" = "$(wc -l < "$T/accepted")" ]
+	echo "# $NAME: $(wc -l < "$T/accepted") requests, uploads and rows; none lost" >&3
 }

@@ -7,6 +7,7 @@ brood and node must be in PATH. A step is an action, or two that overlap, as in 
     plan.py      draws the steps       commands.py, faults.py   the actions       walk.py      takes a step
     project.py   the files             app.py, web.cjs          the programs      visitors.py  the requests
     model.py     what should run       oracle.py, logs.py       the checks        excuses.py   their exceptions
+    built.py     the files, if brood builds the releases
 
 The exit code is 0 if brood kept its promises, 1 if not, and 2 if the run could not finish. Unless it is 0, the run's
 directory is kept.
@@ -24,6 +25,7 @@ import time
 import traceback
 from pathlib import Path
 
+from built import BuiltProject
 from plan import draw
 from project import LAYOUTS, Project
 from system import children, kill
@@ -46,7 +48,8 @@ def parse_options() -> argparse.Namespace:
 
 
 def run(options: argparse.Namespace, top: Path, init: int) -> int:
-    walk, began = Walk(Project(top, options.seed, options.layout), init), time.monotonic()
+    project = (BuiltProject if options.layout == "built" else Project)(top, options.seed, options.layout)
+    walk, began = Walk(project, init), time.monotonic()
     if not walk.begin():
         walk.ledger.complain("exit", "the project did not start")
         return int(walk.report())

@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 from typing import Iterable
 
+from built import BuiltProject
 from excuses import Excuse
 from model import CHANGERS, Model, Right
 from project import APPS, SERVERS, WORKERS, Version
@@ -60,8 +61,7 @@ class Commands:
             new = [e for e in self.project.query("history")["history"] if e["id"] > last]
             wanted = {"command": words[0], "uid": os.getuid(), "outcome": "failed" if code else "ok"}
             if words == ("deploy",) and not self.project.has_typo:
-                wanted |= {"release": str(self.project.directory(self.project.link)),
-                           "commit": f"{self.project.link:040x}"}
+                wanted |= self.project.history_of_deploy()
             if len(new) != 1 or new[0] | wanted != new[0] or ("cause" in new[0]) != bool(code):
                 self.ledger.complain("status", f"the history gained {new}, not {wanted}")
         return code
@@ -202,9 +202,24 @@ class Commands:
         right = self.roll_out(["restart"], APPS, is_atomic=False)
         return right | ({} if self.project.has_extra else {"extra": {self.state["extra"], None}})
 
+    def roll_back_built(self, project: BuiltProject) -> Right:
+        if not (previous := project.find_previous()):
+            if self.project.brood("rollback")[0] == 0:
+                self.ledger.complain("exit", "a rollback without an earlier release exited 0")
+            return {}
+        began = time.time()
+        project.expect(previous)
+        self.model.workers.clear()
+        right = self.roll_out(["rollback"], APPS)
+        if any(entry.app == "migrate" for entry in project.journal(began)):
+            self.ledger.complain("state", "a rollback ran the migration")
+        return right
+
     def do_rollback(self, app: str = "", keep: str = "") -> Right:
         """`all` is the same as no app. `keep` leaves the link on the release that was rolled back."""
         model, previous, app = self.model, self.model.previous, app.removeprefix("all")
+        if isinstance(self.project, BuiltProject):
+            return self.roll_back_built(self.project)
         if app and not self.state[app]:
             return {}
         loose = {a: model.served[a] | ({None} if not app and a in model.ever_stopped else set())
@@ -292,7 +307,8 @@ class Commands:
         elif what == "typo":
             project.has_typo = True
             project.write_conf()
-            right = self.roll_out([self.model.dice.choice(("deploy", "reload", "apply"))], self.unstopped())
+            verbs = ("deploy", "apply") if project.layout == "built" else ("deploy", "reload", "apply")
+            right = self.roll_out([self.model.dice.choice(verbs)], self.unstopped())
             project.has_typo = False
         elif what == "log":
             project.jobs_log, app = "jobs2.log" if project.jobs_log == "jobs.log" else "jobs.log", "jobs"
@@ -354,6 +370,10 @@ class Commands:
         """Deletes the releases that brood does not need. `previous` deletes what a rollback would need, too."""
         project = self.project
         needed = {Path(entry["release"]) for entry in project.query("status")["needed_releases"]}
+        if isinstance(project, BuiltProject):  # brood prunes by itself
+            if fault := project.find_pruning_fault(set(map(str, needed))):
+                self.ledger.complain("leftover", fault)
+            return
         kept = {project.link, *(version.release for version in self.state.values() if version)}
         if previous:
             needed, self.model.is_previous_pruned = set(), True

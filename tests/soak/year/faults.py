@@ -139,6 +139,8 @@ class Faults(Commands):
                 self.ledger.excuse("exit codes", Excuse.RETRIED_MIGRATION)
             else:
                 self.ledger.complain("exit", f"the boot exited {code}")
+        if project.layout == "built":  # the boot may have skipped the migration
+            (project.top / "notes/refusals").write_text("0\n")
         for window in windows:
             window.ended = time.time()
         return right

@@ -66,6 +66,8 @@ class Model:
 
     def link_back(self) -> None:
         """The operator returns to the release that web runs, or makes a new one if that is no good."""
+        if self.project.layout == "built":
+            return  # that happens after every step
         if (version := self.state["web"]) and self.project.kinds[version.release] == "good":
             self.project.move_link(version.release)
         else:

@@ -104,7 +104,7 @@ class Oracle:
         version = started[pids[0]]
         if name == "db":
             return version
-        if app["release"] != str(project.directory(version.release)) or app.get("other_release"):
+        if not project.holds(app["release"], version.release) or app.get("other_release"):
             raise Unsettled("status", f"{name}: status says {app['release']}, but {version} runs")
         if app.get("rejected_release") == app["release"]:
             raise Unsettled("status", f"{name} runs a release that status calls rejected")
@@ -140,7 +140,7 @@ class Oracle:
         if not is_whole or (step.is_one_release and len({v.release for v in state.values() if v}) > 1):
             raise Unsettled("state", f"a deploy was neither done nor undone: {state}")
         is_refused = step.first[0] == "deploy" and not step.second and link in model.rejected
-        if is_refused and self.project.layout != "no-link":
+        if is_refused and self.project.layout not in ("no-link", "built"):
             for app in [app for app in model.status["apps"] if self.project.breaks(link, app["name"])]:
                 if state[app["name"]] and app.get("rejected_release") != str(self.project.directory(link)):
                     raise Unsettled("status", f"status does not say that release {link} was rejected")

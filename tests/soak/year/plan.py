@@ -52,6 +52,9 @@ def draw(seed: int, layout: str) -> Iterator[str]:
         if layout == "in-place" and step.split()[-1] in BROKEN:  # the next crash would start the bad files
             yield from (step, "deploy good")
             continue
+        if layout == "built" and name == "edit" and "typo" not in step:  # no other command would read the edit
+            yield from (step, dice.choice(("apply", "deploy good")))
+            continue
         if name == "edit" and "typo" not in step:
             due.append(dice.choice(("apply", "apply", "deploy good", "reload", "hup")))
         if name in CHANGERS - {"stop", "reboot"} and dice.random() < 0.4:

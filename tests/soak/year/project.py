@@ -34,6 +34,7 @@ LAYOUTS = {
     "in-place": "each release overwrites the one directory",
     "own-conf": "each release has a brood.conf, and commands are typed in `current`",
     "no-link": "each release has a brood.conf, and commands are typed in releases/N",
+    "built": "a git clone with [releases], from which brood builds the releases",
     "spelled": "like link, but the commands reach the link through shells, options and an interpreter",
 }
 SPELLINGS = ("bash --noprofile -lc 'cd {path} && exec sh {script}'", "env -C {link} sh {script}",
@@ -82,7 +83,7 @@ class Project:
         write(top / "db/release", "0 good 0")
         shutil.copy(HERE / "app.py", top / "db")
         self.ledger = Ledger(top / "notes/transcript")
-        self.has_migration_app, self.has_own_conf = seed % 2 == 0, layout in ("own-conf", "no-link")
+        self.has_migration_app, self.has_own_conf = seed % 2 == 0, layout in ("own-conf", "no-link", "built")
         self.link_name = "live" if layout == "spelled" and seed % 3 != 1 else "current"
         self.kinds: dict[int, str] = {}
         self.link = self.schema = 0  # `link` is the release that a deploy would take, in any layout
@@ -107,6 +108,13 @@ class Project:
         name = ("v{}", "10:0{}", "{}")[self.seed % 3 if self.layout == "spelled" else 2].format(release)
         return self.root if self.layout == "in-place" else self.root / "releases" / name
 
+    def holds(self, directory: str, release: int) -> bool:
+        return directory == str(self.directory(release))
+
+    def history_of_deploy(self) -> dict[str, str]:
+        """Returns what the history must say about the deploy that has just ended."""
+        return {"release": str(self.directory(self.link)), "commit": f"{self.link:040x}"}
+
     def cwd(self) -> Path:
         return {"own-conf": self.root / "current", "no-link": self.directory(self.link)}.get(self.layout, self.root)
 
@@ -122,7 +130,7 @@ class Project:
         spelling = SPELLINGS[(self.seed * 4 + (*APPS, "cron", "migrate").index(app)) % len(SPELLINGS)]
         return spelling.format(link=self.link_name, path=self.root / self.link_name, script=f"{app}.sh")
 
-    def write_conf(self) -> None:
+    def conf_text(self) -> str:
         top, rotate = self.top, "log_rotate = 64K\nlog_keep = 30"
         logs = "log" if self.has_own_conf else f"{top}/logs"  # a link in each release, as with Capistrano
         keys = {
@@ -153,29 +161,35 @@ class Project:
             if self.is_sandboxed(app, settings := self.settings.get(app, 1)):
                 text += f"sandbox = try\nsandbox_write = {top}/notes {top}/counts\n"
             text += f"[env:{app}]\nTOP = {top}\nSETTINGS = {settings}\nADDRESS = {self.address.get(app, '-')}\n"
+        return text
+
+    def write_conf(self) -> None:
         directory = self.directory(self.link) if self.has_own_conf else self.root
-        write(directory / "brood.conf", text + "[app:oops\n" * self.has_typo)
+        write(directory / "brood.conf", self.conf_text() + "[app:oops\n" * self.has_typo)
 
     def add_release(self, kind: str) -> None:
         """The kind `schema` is a good release, after which the migrations of older ones refuse to run."""
         self.schema += kind == "schema"
         self.kinds[number := len(self.kinds) + 1] = "good" if kind == "schema" else kind
+        self.write_release(number)
+        self.move_link(number)
+
+    def write_release(self, number: int) -> None:
         files = {name: read(HERE / name.removeprefix("site_")) for name in ("web.cjs", "app.py", "site_app.py")}
         (directory := self.directory(number)).mkdir(parents=True, exist_ok=True)
         if self.layout == "spelled":  # python3 and npm are stand-ins, which find the code as the real programs do
             files |= {f"{app}.sh": f'cd -P "$(dirname "$0")"\nexec {PYTHON} {"site_" * (app == "site")}app.py {app}\n'
                       for app in (*APPS, "cron", "migrate")} | {"python3": '#!/bin/sh\nexec sh "${0%/*}/$2"\n'}
             write(self.root / "npm", '#!/bin/sh\nexec sh "$2/$3"\n')
-        if self.has_own_conf:
+        if self.has_own_conf and not (directory / "log").exists():
             (directory / "log").symlink_to(self.top / "logs")
         for name, text in files.items():
             if number % 2 or not (directory / name).exists():  # an update in place may leave the programs alone
                 write(directory / name, text)
         write(directory / "REVISION", f"{number:040x}\n")
         write(directory / "release", f"{number} {self.kinds[number]} {self.schema}")
-        if kind == "site-missing":
+        if self.kinds[number] == "site-missing":
             (directory / "site_app.py").unlink()
-        self.move_link(number)
 
     def move_link(self, number: int) -> None:
         self.link = number

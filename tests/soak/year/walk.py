@@ -8,6 +8,7 @@ import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
+from built import BuiltProject
 from excuses import Excuse
 from faults import Faults
 from model import CHANGERS, Model, Right
@@ -45,7 +46,16 @@ class Walk:
         if self.project.brood("deploy")[0] or not (settled := self.oracle.settle(right)):
             return False
         self.model.accept(*settled)
+        self.follow_live_release()
         return True
+
+    def follow_live_release(self) -> None:
+        if not isinstance(self.project, BuiltProject):
+            return
+        live, link = self.model.status["directory"], self.project.store / "current"
+        if not until(lambda: str(link.resolve()) == live):
+            self.ledger.complain("state", f"{live} is live, but `current` leads to {link.resolve()}")
+        self.project.check_out_live(live)
 
     def act(self, words: list[str], other: list[str]) -> Right:
         self.ledger.totals["Actions"][words[0]] += 1
@@ -87,6 +97,8 @@ class Walk:
                     self.ledger.open(Excuse.STOPPED_APP, app, before_s=time.time() - began)
                 for window in self.ledger.overlapping(math.inf, math.inf, app, Excuse.STOPPED_APP):
                     window.ended = time.time() if state[app] else math.inf
+            if first[0] != "edit":
+                self.follow_live_release()
             model.accept(state, found)
             if text == "baseline":
                 self.oracle.check_growth()

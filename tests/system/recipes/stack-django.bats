@@ -4,7 +4,7 @@ load ../../lib/common
 load ../../lib/stack
 
 # shellcheck disable=SC2034 # for lib/stack.bash
-WEB_WORKERS=1 STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
+BUILD=true WEB_WORKERS=1 STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
 
 setup() {
 	common_setup
@@ -41,6 +41,14 @@ add_title() {
 
 add_bad_migration() {
 	write_migration 0003_bad 0002_title "RunSQL('$BAD_SQL')"
+}
+
+add_uploads() {
+	sed -i '/count_words.delay/i\    with open(f"uploads/{note.id}", "w") as file: print(note.text, file=file)' notes/urls.py
+}
+
+@test "Django loses no request, upload or row while it adopts built releases, deploys and rolls back" {
+	stack_adopts_releases
 }
 
 @test "Django and Celery lose no request and no data in deploys, a rollback and a late boot" {

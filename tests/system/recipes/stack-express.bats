@@ -16,6 +16,8 @@ setup() {
 	need_packages express-knex/app
 	# The ordinary user may be unable to read the build tree.
 	cp -R "$NPM/express-knex/app/node_modules" "$T/node_modules"
+	# shellcheck disable=SC2034 # for lib/stack.bash
+	BUILD="cp -al $T/node_modules ."
 	stack_open express-knex
 }
 
@@ -38,6 +40,14 @@ add_title() {
 
 add_bad_migration() {
 	echo "exports.up = exports.down = (knex) => knex.raw('$BAD_SQL');" > migrations/003_bad.js
+}
+
+add_uploads() {
+	sed -i "/await queue.add/i require('fs').writeFileSync('uploads/' + id, req.body.text + '\\\\n');" web.js
+}
+
+@test "Express loses no request, upload or row while it adopts built releases, deploys and rolls back" {
+	stack_adopts_releases
 }
 
 @test "Express, knex and BullMQ lose no request and no data in deploys, a rollback and a late boot" {
