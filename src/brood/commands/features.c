@@ -418,7 +418,7 @@ look_trap(struct feature *f)
 	else if (s.copy_error < 0)
 		say(f, FEATURE_YES,
 		    "intercepted a bind() in a test process, but without pidfd_getfd (%s): see "
-		    "brood-internals(7)",
+		    "brood-hosts(7)",
 		    strerror(-s.copy_error));
 	else
 		say(f, FEATURE_YES, "intercepted a bind() in a test process and replaced its socket");

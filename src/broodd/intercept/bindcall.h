@@ -8,7 +8,7 @@
  * registrations of the socket they replace. Where that is not possible, the kernel performs the call
  * unchanged, and the app cannot run twice.
  *
- * The rules in brood-internals(7) say which address means which listener. The master
+ * The rules in this folder's README say which address means which listener. The master
  * opens any other TCP address that the program asks for.
  */
 #ifndef BROOD_PROCESS_BINDCALL_H

@@ -152,7 +152,7 @@ package_upgrades() {
 	login deploy brood delete blog
 }
 
-# The source of the table in brood-internals(7).
+# The source of the table in brood-hosts(7).
 print_features() {
 	login root brood doctor --json | jq -r '.checks[] | select(.part == "machine") | "# \(.name): \(.answer): \(.found)"'
 }

@@ -5,7 +5,7 @@ usage: addresswalk.py FIRST_SEED COUNT PORT...
 The results of a program's calls, and the addresses that answer afterward, must be the same for the
 first worker, after a crash and after a reload. One program runs at a time on each PORT. Files are
 created in the current directory. Each comment that begins with "Difference" avoids one that
-brood-internals(7) lists.
+brood-internals(7) or src/broodd/intercept/README lists.
 """
 import concurrent.futures
 import json
