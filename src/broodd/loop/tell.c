@@ -1,5 +1,5 @@
 /*
- * tell: see the header. Names of events are stable and documented in broodd(8); texts may change.
+ * tell: see the header. The event names in brood-protocol(7) are stable; texts may change.
  */
 #include "broodd/loop/tell.h"
 

@@ -1,5 +1,6 @@
 """Every exception that the oracle makes, with the sentence of the documentation that allows it.
 
+The sentence is in a manual, or in a README in src if users cannot act on it.
 "excuses.py TOP" checks that the source tree still has these sentences.
 """
 
@@ -10,6 +11,7 @@ from pathlib import Path
 INTERNALS, DEPLOY, CONF = "man/brood-internals.7", "man/brood-deploy.7", "man/brood.conf.5"
 TROUBLE = "man/brood-troubleshooting.7"
 CLI, MASTER = "man/brood.1", "man/broodd.8"
+MASTER_README = "src/broodd/README"
 
 
 class Excuse(enum.Enum):
@@ -39,13 +41,13 @@ class Excuse(enum.Enum):
     # Processes and files
     MISSED_RUN = CONF, "brood never catches up on runs that were due while no master was running."
     HUNG_UNSTEERED = INTERNALS, "a health check does not replace a hung worker"
-    KILLED_KEEPER = MASTER, "so the master replaces them one at a time."
-    UNSTARTED_CHILD = MASTER, "A process that the old master had just forked may wait for two minutes"
-    STALE_SOCKET = MASTER, "The notification socket of a worker that was starting may stay in the run directory"
+    KILLED_KEEPER = MASTER, "and then replaces the workers one at a time."
+    UNSTARTED_CHILD = MASTER_README, "A process that the old master had just forked may wait for two minutes"
+    STALE_SOCKET = MASTER_README, "The notification socket of a worker that was starting may stay in the run directory"
     NEW_FILES = DEPLOY, "After an update in place, every worker that starts runs the new files"
 
     def __str__(self) -> str:
-        return f'{self.name.lower().replace("_", " ")}; {Path(self.value[0]).name}: "{self.value[1]}"'
+        return f'{self.name.lower().replace("_", " ")}; {self.value[0]}: "{self.value[1]}"'
 
 
 if __name__ == "__main__":
