@@ -26,7 +26,7 @@ class Excuse(enum.Enum):
     SILENT_CLIENT = INTERNALS, "A client that has just connected gets about a second to send its first request."
     # Log lines
     KILLED_MASTER = MASTER, "Log lines and messages that were only in the master's memory are lost."
-    KILLED_WRITER = CONF, "If brood's log writer process is killed, the lines that it was writing may appear twice."
+    KILLED_WRITER = MASTER_README, "the lines that it was writing may appear twice."
     FLUSH = CLI, "brood empties the log file, including the master's messages."
     # Commands
     LOST_CLIENT = MASTER, "Control clients must reconnect."
