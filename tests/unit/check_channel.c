@@ -243,6 +243,27 @@ START_TEST(w4_a_sender_does_not_wait_for_all_of_a_long_queue)
 }
 END_TEST
 
+/* Half a line would outlive a killed master, and a full read would keep Node.js from its other work. */
+START_TEST(w4_a_receiver_that_is_behind_finds_only_whole_lines_and_less_than_a_full_read)
+{
+	static const int digits[] = {1, 300, 1500};
+	char text[65536];
+
+	open_others();
+	for (unsigned i = 0; i < 30; i++) {
+		ssize_t len;
+
+		while (send_to_slot_1(worker, 20, digits[_i]))
+			turn(1);
+		len = recv(others[1], text, sizeof(text), 0);
+		ck_assert_int_gt(len, 0);
+		ck_assert_int_lt(len, sizeof(text));
+		ck_assert_int_eq(text[len - 1], '\n');
+		turn(1);
+	}
+}
+END_TEST
+
 START_TEST(w4_a_held_sender_can_answer_a_drain)
 {
 	open_others();
@@ -284,6 +305,8 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, w4_a_burst_gets_a_share_of_each_turn_and_no_fixed_rate);
 	tcase_add_test(tc, w4_only_the_source_of_a_backlog_is_held_and_nothing_is_lost);
 	tcase_add_test(tc, w4_a_sender_does_not_wait_for_all_of_a_long_queue);
+	tcase_add_loop_test(tc,
+	    w4_a_receiver_that_is_behind_finds_only_whole_lines_and_less_than_a_full_read, 0, 3);
 	tcase_add_test(tc, w4_a_held_sender_can_answer_a_drain);
 	tcase_add_test(tc, w4_a_held_sender_is_not_blamed_for_a_missing_pong);
 	tcase_add_test(tc, w4_the_end_of_a_receiver_releases_its_sender);

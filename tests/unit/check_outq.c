@@ -237,12 +237,14 @@ START_TEST(lines_are_gathered_up_to_one_with_a_rider)
 	ck_assert_int_eq(outq_push_rider(&q, "d\n", 2, &q, keep_rider), 0);
 	ck_assert_int_eq(outq_push(&q, "e\n", 2, true), 0);
 	outq_advance(&q, 1);
-	ck_assert_uint_eq(outq_gather(&q, parts, 1), 1);
-	ck_assert_uint_eq(outq_gather(&q, parts, 8), 2);
+	ck_assert_uint_eq(outq_gather(&q, parts, 1, 100), 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8, 1), 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8, 3), 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8, 4), 2);
 	ck_assert_mem_eq(parts[0].iov_base, "b\n", 2);
 	ck_assert_uint_eq(parts[0].iov_len + parts[1].iov_len, 4);
 	outq_advance(&q, 4);
-	ck_assert_uint_eq(outq_gather(&q, parts, 8), 1);
+	ck_assert_uint_eq(outq_gather(&q, parts, 8, 100), 1);
 	ck_assert_mem_eq(parts[0].iov_base, "d\n", 2);
 	outq_done(&q);
 }

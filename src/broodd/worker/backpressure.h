@@ -28,7 +28,7 @@ struct outq;
 #define BACKPRESSURE_WAIT_MS 500
 
 struct backpressure_ops {
-	/* Tries to write the worker's queue. The kernel reports room only when most of its buffer is free. */
+	/* Tries to write the worker's queue, in case the loop has not yet noticed that there is room. */
 	void (*flush)(void *arg);
 	/* The worker's channel may be read again. This must not read it at once. */
 	void (*on_released)(void *arg);

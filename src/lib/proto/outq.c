@@ -179,13 +179,20 @@ outq_peek(const struct outq *q, const char **ret_data)
 	return q->head->len - q->written;
 }
 
-size_t
-outq_gather(const struct outq *q, struct iovec *parts, size_t max)
+bool
+outq_begins_with_droppable(const struct outq *q)
 {
-	size_t n = 0, from = q->written;
+	return q->head != NULL && q->head->droppable && q->written == 0;
+}
+
+size_t
+outq_gather(const struct outq *q, struct iovec *parts, size_t max, size_t max_bytes)
+{
+	size_t n = 0, bytes = 0, from = q->written;
 
 	for (struct outq_line *line = q->head; line != NULL && n < max; line = line->next) {
-		if (line->rider && n > 0)
+		bytes += line->len - from;
+		if (n > 0 && (line->rider || bytes > max_bytes))
 			break;
 		parts[n++] = (struct iovec){line->data + from, line->len - from};
 		if (line->rider)

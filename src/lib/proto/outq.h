@@ -42,9 +42,11 @@ void *outq_last_rider(const struct outq *q);
 void outq_take_back(struct outq *q);
 /* What to write next; 0 bytes when empty. One line at most. */
 size_t outq_peek(const struct outq *q, const char **ret_data);
-/* Fills in at most max parts that can be written in one call, and returns their number. A line with a
- * rider goes alone. */
-size_t outq_gather(const struct outq *q, struct iovec *parts, size_t max);
+/* Returns true if the next line is droppable, and none of it has been written. */
+bool outq_begins_with_droppable(const struct outq *q);
+/* Fills in at most max parts that can be written in one call, and returns their number. A line goes alone if
+ * it has a rider, or is longer than the max_bytes that several may have together. */
+size_t outq_gather(const struct outq *q, struct iovec *parts, size_t max, size_t max_bytes);
 /* Calls fn for what is left of each line that has no rider, in order. */
 void outq_walk(
     const struct outq *q, void (*fn)(void *arg, const char *data, size_t len), void *arg);
