@@ -173,7 +173,7 @@ METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value"
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
     "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "deploys?": BOOL, "node_keys?": BOOL,
-    "build?": TEXT, "request_max?": COUNT,
+    "build?": TEXT, "request_max?": COUNT, "config?": TEXT, "directory?": TEXT,
     "apps?": List({"name": TEXT}),
 }
 INSTANCE = Or(
