@@ -17,11 +17,11 @@
 #include "lib/client/rpcclient.h"
 #include "lib/conf/conf.h"
 #include "lib/util/fd.h"
-#include "lib/util/mem.h"
 #include "lib/util/quote.h"
 
-#define PATHS_SHOWN 10
-#define CHUNK_SIZE  16384
+#define PATHS_SHOWN     10
+#define CHUNK_SIZE      16384
+#define SQLITE_PAGE_MIN 512 /* a database consists of whole pages */
 
 /* Which written files count. */
 enum scope { SCOPE_ALL, SCOPE_LOST, SCOPE_LOST_SHARED };
@@ -201,20 +201,6 @@ datacheck_link_places(
 
 /* --- the clone ------------------------------------------------------------------------------ */
 
-/* SQLite follows the link to a shared database, and keeps these files beside the real one. */
-static bool
-is_journal_of_shared(const struct conf_releases *conf, const char *path)
-{
-	static const char *const endings[] = {"-wal", "-shm", "-journal", NULL};
-	const char *dash = strrchr(path, '-');
-	char *database =
-	    dash && word_is(dash, endings) ? mem_strndup(path, (size_t)(dash - path)) : NULL;
-	bool is_shared = database && shared_covers(conf, database);
-
-	mem_free(database);
-	return is_shared;
-}
-
 static bool
 is_sqlite(const char *directory, const char *path)
 {
@@ -228,11 +214,27 @@ is_sqlite(const char *directory, const char *path)
 	return is_database;
 }
 
+/* SQLite follows the link to a shared database, and keeps its journals beside the real one. So a journal counts as
+ * its database. Returns ret. */
+static const char *
+strip_journal(const char *path, char ret[static PATH_MAX])
+{
+	static const char *const endings[] = {"-wal", "-shm", "-journal", NULL};
+	const char *dash = strrchr(path, '-');
+	size_t len = dash && word_is(dash, endings) ? (size_t)(dash - path) : strlen(path);
+
+	(void)snprintf(ret, PATH_MAX, "%.*s", (int)len, path);
+	return ret;
+}
+
 static bool
 is_listed(const struct conf_releases *conf, const char *path)
 {
+	char database[PATH_MAX];
+
 	return shared_covers(conf, path) || shared_is_scratch(conf, path) ||
-	       is_journal_of_shared(conf, path);
+	       shared_covers(conf, strip_journal(path, database)) ||
+	       shared_is_scratch(conf, database);
 }
 
 struct probe {
@@ -269,17 +271,59 @@ has_unlisted(const struct conf_releases *conf, const char *directory, const char
 	return tree_walk(directory, start, note_unlisted, &p) < 0 || p.has_found;
 }
 
+/* A package may bring a database along, but then the build has made the same one. */
 static bool
-is_left_behind(const struct search *s, const char *path)
+note_database(void *arg, const char *path, const struct stat *st)
 {
-	if (is_listed(s->conf, path) || strcmp(path, "brood.conf") == 0)
-		return false;
-	if (!has_unlisted(s->conf, s->store->clone, path))
-		return false;
+	struct search *s = arg;
+
+	if (st->st_size % SQLITE_PAGE_MIN == 0 && !is_listed(s->conf, path) &&
+	    is_sqlite(s->store->clone, path) && !has_copy_in_clone(s, path))
+		add_found(s, path);
+	return true;
+}
+
+static void
+note_untracked(struct search *s, const char *path)
+{
+	const char *clone = s->store->clone;
+	char other[PATH_MAX];
+
+	if (is_listed(s->conf, path) || strcmp(path, "brood.conf") == 0 ||
+	    !has_unlisted(s->conf, clone, path))
+		return;
 	/* What the build has made anew was only its output, such as node_modules. But a build that migrates makes
 	 * an empty database. */
-	return !*s->release.text || !has_unlisted(s->conf, s->release.text, path) ||
-	       is_sqlite(s->store->clone, path);
+	if (is_sqlite(clone, strip_journal(path, other))) {
+		add_found(s, other);
+	} else if (!*s->release.text || !has_unlisted(s->conf, s->release.text, path)) {
+		add_found(s, path);
+	} else if (word_ends(path, "/")) {
+		other[strlen(other) - 1] = '\0';
+		(void)tree_walk(clone, other, note_database, s);
+	}
+}
+
+/* The apps would go on writing to the clone's file during the build, and the next deploy would find two databases. */
+static int
+check_tracked_databases(struct search *s, struct failure *f)
+{
+	struct words modified = {0};
+	int r = git_list_modified(s->store->clone, &modified, f);
+
+	for (size_t i = 0; r == 0 && i < modified.len; i++)
+		if (!is_listed(s->conf, modified.items[i]) &&
+		    is_sqlite(s->store->clone, modified.items[i]))
+			add_found(s, modified.items[i]);
+	words_free(&modified);
+	if (r < 0 || s->found->len == 0)
+		return r;
+	(void)failure_set(
+	    f, CLI_FAILED, "each release would get its own copy of these databases: ");
+	datacheck_add_some(&f->text, s->found);
+	str_add(&f->hint, "add them to [releases]: ");
+	add_line(&f->hint, "shared", s);
+	return -1;
 }
 
 static int
@@ -301,19 +345,63 @@ datacheck_clone(const struct store *store, const struct conf_releases *conf, uns
 {
 	struct words untracked = {0}, found = {0};
 	struct search s = {.store = store, .conf = conf, .found = &found};
-	int r = git_list_untracked(store->clone, &untracked, f);
+	int r = check_tracked_databases(&s, f);
 
+	if (r == 0)
+		r = git_list_untracked(store->clone, &untracked, f);
 	if (r == 0 && release != 0) {
 		s.release = store_release_path(store, release);
 		r = store_read_manifest(store, release, &s.manifest, f);
 	}
 	for (size_t i = 0; r == 0 && i < untracked.len; i++)
-		if (is_left_behind(&s, untracked.items[i]))
-			add_found(&s, untracked.items[i]);
+		note_untracked(&s, untracked.items[i]);
 	if (r == 0 && (found.len > 0 || found.failed))
 		r = refuse_untracked(&s, f);
 	manifest_done(&s.manifest);
 	words_free(&untracked);
+	words_free(&found);
+	return r;
+}
+
+/* What has become a tracked file is copied, so only untracked ones count. */
+static int
+note_unshared(struct search *s, const char *link, struct failure *f)
+{
+	struct words untracked = {0};
+	int r = git_list_untracked(s->store->clone, &untracked, f);
+
+	for (size_t i = 0; r == 0 && i < untracked.len; i++) {
+		const char *path = untracked.items[i];
+
+		if (shared_is_within(path, link))
+			note_untracked(s, path);
+		else if (shared_is_within(link, path))
+			note_untracked(s, link);
+	}
+	words_free(&untracked);
+	return r;
+}
+
+int
+datacheck_links(
+    const struct store *store, const struct conf_releases *conf, unsigned live, struct failure *f)
+{
+	struct words links = {0}, found = {0};
+	struct search s = {.store = store, .conf = conf, .found = &found};
+	int r = shared_list_links(store, live, &links, f);
+
+	for (size_t i = 0; r == 0 && i < links.len; i++)
+		if (!is_listed(conf, links.items[i]))
+			r = note_unshared(&s, links.items[i], f);
+	if (r == 0 && (found.len > 0 || found.failed)) {
+		r = failure_set(f, CLI_FAILED, "these files would no longer be shared: ");
+		datacheck_add_some(&f->text, &found);
+		str_add(&f->hint, "to keep them, add ");
+		add_line(&f->hint, "shared", &s);
+		str_add(&f->hint, " to [releases]\nif the apps no longer need them, add ");
+		add_line(&f->hint, "scratch", &s);
+	}
+	words_free(&links);
 	words_free(&found);
 	return r;
 }

@@ -22,6 +22,9 @@ int datacheck_live(
  * create none of them. */
 int datacheck_clone(
     const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f);
+/* Fails if the live release shares untracked files that conf does not list. */
+int datacheck_links(
+    const struct store *s, const struct conf_releases *conf, unsigned live, struct failure *f);
 /* Fails if shared_link() would delete written files in an old release. */
 int datacheck_link_places(
     const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f);

@@ -84,6 +84,12 @@ git_list_tracked(const char *clone, struct words *out, struct failure *f)
 	    clone, (const char *[ARGS_MAX]){"ls-files", "-z", "--recurse-submodules"}, out, f);
 }
 
+int
+git_list_modified(const char *clone, struct words *out, struct failure *f)
+{
+	return list_paths(clone, (const char *[ARGS_MAX]){"ls-files", "-z", "--modified"}, out, f);
+}
+
 /* inner: the path of a submodule with a slash, or "". */
 static int
 list_untracked_in(const char *clone, const char *inner, struct words *out, struct failure *f)

@@ -11,6 +11,8 @@ struct words;
 
 /* Adds the tracked paths, including those of submodules. Some of them may be missing on disk. */
 int git_list_tracked(const char *clone, struct words *out, struct failure *f);
+/* Adds the tracked paths that have been changed or deleted, without those of submodules. */
+int git_list_modified(const char *clone, struct words *out, struct failure *f);
 /* Adds the other paths, ignored or not. A wholly untracked directory is one path, with a trailing slash. */
 int git_list_untracked(const char *clone, struct words *out, struct failure *f);
 /* Sets the entry's commit and is_edited. */

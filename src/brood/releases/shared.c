@@ -24,8 +24,8 @@ length_without_slash(const char *path)
 	return strlen(path) - word_ends(path, "/");
 }
 
-static bool
-is_within(const char *path, const char *top)
+bool
+shared_is_within(const char *path, const char *top)
 {
 	size_t len = length_without_slash(top);
 
@@ -36,7 +36,7 @@ bool
 shared_covers(const struct conf_releases *conf, const char *path)
 {
 	for (size_t i = 0; i < conf->shared.len; i++)
-		if (is_within(path, conf->shared.items[i]))
+		if (shared_is_within(path, conf->shared.items[i]))
 			return true;
 	return false;
 }
@@ -47,6 +47,9 @@ matches(const char *word, const char *path)
 {
 	char pattern[PATH_MAX];
 
+	/* A refusal suggests paths as they are, even pages/[id].html. */
+	if (shared_is_within(path, word))
+		return true;
 	(void)snprintf(pattern, sizeof(pattern), "%.*s", (int)length_without_slash(word), word);
 	while (fnmatch(pattern, path, FNM_PATHNAME | FNM_LEADING_DIR) != 0) {
 		if (strchr(pattern, '/') || !strchr(path, '/'))
@@ -162,7 +165,7 @@ needs_link(const struct conf_releases *conf, const char *path)
 		const char *other = conf->shared.items[i];
 
 		if (length_without_slash(other) < length_without_slash(path) &&
-		    is_within(path, other))
+		    shared_is_within(path, other))
 			return false;
 	}
 	return true;
@@ -193,14 +196,49 @@ open_parent(const struct store *s, unsigned release, const char *path)
 }
 
 static bool
-has_link(const struct store *s, unsigned release, const char *path)
+is_link(const struct store *s, unsigned release, const char *path, size_t len)
 {
-	size_t len = length_without_slash(path);
 	char target[PATH_MAX] = "";
 
 	return readlink(join(store_release_path(s, release).text, path, len).text, target,
 	           sizeof(target) - 1) > 0 &&
 	       strcmp(target, join(s->clone, path, len).text) == 0;
+}
+
+/* An older release may share the whole directory above path. */
+static bool
+has_link(const struct store *s, unsigned release, const char *path)
+{
+	for (const char *slash = path; (slash = strchr(slash, '/')); slash++)
+		if (is_link(s, release, path, (size_t)(slash - path)))
+			return true;
+	return is_link(s, release, path, length_without_slash(path));
+}
+
+struct link_search {
+	const struct store *store;
+	unsigned release;
+	struct words *found;
+};
+
+static bool
+note_link(void *arg, const char *path, const struct stat *st)
+{
+	const struct link_search *l = arg;
+
+	(void)st;
+	if (is_link(l->store, l->release, path, strlen(path)))
+		words_add(l->found, path);
+	return true;
+}
+
+int
+shared_list_links(const struct store *s, unsigned release, struct words *out, struct failure *f)
+{
+	const struct store_path path = store_release_path(s, release);
+	int r = tree_walk_links(path.text, note_link, &(struct link_search){s, release, out});
+
+	return r < 0 || out->failed ? store_fail(f, "read", path.text, r < 0 ? r : -ENOMEM) : 0;
 }
 
 int

@@ -121,6 +121,15 @@ check_data(const struct built *b, unsigned release, struct failure *f)
 	return datacheck_clone(&b->store, section, release, f);
 }
 
+/* A commit may drop a line from `shared`, if only by reverting the one that added it. */
+static int
+check_links(const struct built *b, struct failure *f)
+{
+	if (b->live == 0 || !b->has_section)
+		return 0;
+	return datacheck_links(&b->store, &b->conf->releases, b->live, f);
+}
+
 static int
 build_and_deploy(struct built *b, unsigned was_live, struct failure *f)
 {
@@ -128,7 +137,7 @@ build_and_deploy(struct built *b, unsigned was_live, struct failure *f)
 
 	(void)was_live;
 	/* The file may have changed during the wait for the lock. */
-	if (check_clone(b, f) < 0)
+	if (check_clone(b, f) < 0 || check_links(b, f) < 0)
 		return f->exit_code;
 	/* This spares the user a long build. Without one, the second check comes soon enough. */
 	if ((!b->has_section || b->conf->releases.build.len > 0) && check_data(b, 0, f) < 0)
@@ -215,7 +224,7 @@ switch_deploy(struct built *b, struct failure *f)
 		return f->exit_code;
 	if (!b->cli->dry_run)
 		code = take_turn(b, build_and_deploy, f);
-	else if (check_data(b, 0, f) < 0)
+	else if (check_links(b, f) < 0 || check_data(b, 0, f) < 0)
 		code = f->exit_code;
 	else
 		code = b->has_section ? print_plan(b, f) : hand_to_master(b, 0, false, f);
@@ -254,7 +263,8 @@ has_just_been_refused(const struct built *b)
 		             now.is_edited == last->is_edited;
 		/* A refusal before the build leaves no entry, so repeat those checks. */
 		if (!is_refused && !has_commit_served(&b->store.catalog, now.commit))
-			is_refused = check_clone(b, &ignored) < 0 || check_data(b, 0, &ignored) < 0;
+			is_refused = check_clone(b, &ignored) < 0 || check_links(b, &ignored) < 0 ||
+			             check_data(b, 0, &ignored) < 0;
 	}
 	failure_done(&ignored);
 	return is_refused;
@@ -321,19 +331,35 @@ mention_written(const struct built *b)
 	str_free(&some);
 }
 
+/* A path may have become shared since that release was built. The live release may itself have got its link from a
+ * rollback, and an app may have replaced a link, so neither its brood.conf nor its links are enough alone. */
+static int
+pass_on_links(const struct built *b, unsigned to, struct failure *f)
+{
+	struct conf_releases today = {0};
+	int r;
+
+	if (b->live_conf) {
+		today.scratch = b->live_conf->releases.scratch;
+		for (size_t i = 0; i < b->live_conf->releases.shared.len; i++)
+			words_add(&today.shared, b->live_conf->releases.shared.items[i]);
+	}
+	r = shared_list_links(&b->store, b->live, &today.shared, f);
+	if (r == 0 && shared_find_unlinked(&b->store, &today, to) &&
+	    (datacheck_link_places(&b->store, &today, to, f) < 0 ||
+	        shared_link(&b->store, &today, to, f) < 0))
+		r = -1;
+	words_free(&today.shared);
+	return r;
+}
+
 static int
 roll_back(struct built *b, unsigned was_live, struct failure *f)
 {
 	const struct catalog_entry *to = choose_release(b, was_live, f);
-	const struct conf_releases *today = b->live_conf ? &b->live_conf->releases : NULL;
 	struct str name = {0};
 
-	if (!to)
-		return f->exit_code;
-	/* A path may have become shared since that release was built. */
-	if (today && shared_find_unlinked(&b->store, today, to->number) &&
-	    (datacheck_link_places(&b->store, today, to->number, f) < 0 ||
-	        shared_link(&b->store, today, to->number, f) < 0))
+	if (!to || pass_on_links(b, to->number, f) < 0)
 		return f->exit_code;
 	built_add_name(&name, to);
 	built_report(b, "rolling back to %s, with today's shared files", str_text(&name));

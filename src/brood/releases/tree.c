@@ -40,8 +40,14 @@ struct walk {
 	tree_visit_fn visit;
 	void *arg;
 	struct str path;
-	bool has_ended;
+	bool wants_links, has_ended;
 };
+
+static bool
+is_wanted(const struct walk *w, const struct stat *st)
+{
+	return w->wants_links ? S_ISLNK(st->st_mode) : S_ISREG(st->st_mode) || S_ISDIR(st->st_mode);
+}
 
 static int
 walk_entry(struct walk *w, int parent, const char *name)
@@ -58,7 +64,7 @@ walk_entry(struct walk *w, int parent, const char *name)
 	if (!dir && S_ISDIR(st.st_mode) && errno != EACCES)
 		return errno == ENOENT ? 0 : -errno;
 	if (!dir) {
-		if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
+		if (is_wanted(w, &st))
 			w->has_ended = !w->visit(w->arg, str_text(&w->path), &st);
 		return 0;
 	}
@@ -68,6 +74,8 @@ walk_entry(struct walk *w, int parent, const char *name)
 			r = -errno;
 			break;
 		}
+		if (w->wants_links && entry->d_type == DT_REG)
+			continue;
 		w->path.len = len;
 		str_add(&w->path, len > 0 ? "/" : "");
 		str_add(&w->path, entry->d_name);
@@ -77,10 +85,9 @@ walk_entry(struct walk *w, int parent, const char *name)
 	return r;
 }
 
-int
-tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg)
+static int
+run_walk(struct walk w, const char *top, const char *start)
 {
-	struct walk w = {.visit = visit, .arg = arg};
 	int fd = open(top, O_PATH | O_DIRECTORY | O_CLOEXEC), r;
 
 	if (fd < 0)
@@ -90,6 +97,18 @@ tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg)
 	str_free(&w.path);
 	fd_close(&fd);
 	return r;
+}
+
+int
+tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg)
+{
+	return run_walk((struct walk){.visit = visit, .arg = arg}, top, start);
+}
+
+int
+tree_walk_links(const char *top, tree_visit_fn visit, void *arg)
+{
+	return run_walk((struct walk){.visit = visit, .arg = arg, .wants_links = true}, top, "");
 }
 
 static int

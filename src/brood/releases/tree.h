@@ -19,6 +19,8 @@ typedef bool (*tree_visit_fn)(void *arg, const char *path, const struct stat *st
 /* Calls visit for each regular file at or below top/start, and for each directory that cannot be read. start may be
  * "". A file that vanishes is skipped, and so is a missing top. Returns 0 or a negative errno. */
 int tree_walk(const char *top, const char *start, tree_visit_fn visit, void *arg);
+/* The same for each symbolic link below top. */
+int tree_walk_links(const char *top, tree_visit_fn visit, void *arg);
 /* Removes a file or a whole directory, even a read-only one. Leaves other file systems that are mounted in it.
  * Returns 0, also if it does not exist, or a negative errno. */
 int tree_remove(int parent, const char *name);

@@ -211,6 +211,51 @@ gate() {
 	[ "$(echo uploads/* media/*/*)" = "uploads/a uploads/b uploads/c media/2027/a media/2027/b" ]
 }
 
+@test "adopting the section replaces no database, even a tracked one or one in a directory that the build fills" {
+	mkdir instance deps
+	printf 'SQLite format 3\0%496s' '' > empty
+	cp empty tracked.db
+	cp empty deps/maps.db
+	cat empty empty > instance/app.db
+	touch instance/app.db-wal
+	printf '%s\n' instance deps > .gitignore
+	set -- '[releases]' 'build = mkdir -p instance deps && cp empty deps/maps.db && cp -n empty instance/app.db || true'
+	project "$@"
+	version amber
+	echo row >> tracked.db
+	run -1 brood deploy
+	[[ $output == *"its own copy"*'`shared = tracked.db`'* ]]
+	project "$@" 'shared = tracked.db'
+	run -1 brood deploy
+	[[ $output == *'`shared = instance/app.db`'* ]]
+	project "$@" 'shared = tracked.db instance/app.db'
+	brood deploy
+	cmp instance/app.db "$STORE/current/instance/app.db"
+}
+
+@test "a shared path stays shared through several rollbacks, and a deploy does not drop it unasked" {
+	printf '%s\n' media var > .gitignore
+	project '[releases]' 'shared = var/'
+	deploy_version amber
+	deploy_version birch
+	project '[releases]' 'shared = var/img/ media/'
+	deploy_version cedar
+	echo photo | tee media/a > var/img/b
+	brood rollback
+	brood rollback
+	runs amber
+	[ "$(cat "$STORE"/current/{media/a,var/img/b} | xargs)" = "photo photo" ]
+
+	git revert --no-edit HEAD
+	run -1 brood deploy --dry-run
+	run -1 brood deploy
+	[[ $output == *"no longer be shared: media/"$'\n'*'`shared = media/`'* ]]
+	touch "$STORE/current/[id].html"
+	project '[releases]' 'shared = var/' 'scratch = media/ [id].html'
+	brood deploy
+	runs birch
+}
+
 @test "deploys take turns, and one that is killed or does not wait leaves no lock and a correct link" {
 	local first
 
