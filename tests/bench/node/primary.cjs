@@ -7,6 +7,7 @@ const path = require('node:path');
 
 const n = Number(process.env.WORKERS);
 const wanted = new Set();
+const GRACE_MS = 2000;
 
 function start(then) {
 	const worker = cluster.fork();
@@ -28,6 +29,8 @@ function replaceAll() {
 		start(() => {
 			wanted.delete(worker);
 			worker.disconnect();
+			// That closes only the connections that are idle now. A client can keep any other alive forever.
+			setTimeout(() => worker.process.kill('SIGKILL'), GRACE_MS);
 			next();
 		});
 	})();
