@@ -22,6 +22,11 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/waiting.py tests/bench/config.ru tests/bench/bad-releases tests/bench/masters.bash \
 	tests/bench/apps.py tests/bench/releases.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
 	tests/soak/bad_releases.py tests/soak/tls.py
+EXTRA_DIST += tests/bench/everyday/__main__.py tests/bench/everyday/client.py tests/bench/everyday/fixtures.py \
+	tests/bench/everyday/lifecycle.py tests/bench/everyday/logs.py tests/bench/everyday/messages.cjs \
+	tests/bench/everyday/nodejs.py tests/bench/everyday/processes.py tests/bench/everyday/projects.py \
+	tests/bench/everyday/queries.py tests/bench/everyday/releases.py tests/bench/everyday/scratch.py \
+	tests/bench/everyday/table.py tests/bench/everyday/timing.py tests/bench/everyday/trials.py
 EXTRA_DIST += tests/soak/year/__main__.py tests/soak/year/app.py tests/soak/year/commands.py tests/soak/year/excuses.py \
 	tests/soak/year/faults.py tests/soak/year/ledger.py tests/soak/year/logs.py tests/soak/year/model.py \
 	tests/soak/year/oracle.py tests/soak/year/plan.py tests/soak/year/project.py tests/soak/year/system.py \
@@ -92,5 +97,6 @@ bench-peers: all $(check_PROGRAMS)
 		$(abs_top_srcdir)/tests/bench/run fleet
 	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/logging
 	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/bad-releases
+	PATH=$(abs_top_builddir):$$PATH python3 -B $(abs_top_srcdir)/tests/bench/everyday $(EVERYDAY_FLAGS)
 
 .PHONY: soak bench bench-nodes bench-peers bench-runtime bench-stall
