@@ -141,6 +141,8 @@ replayed() {
 	ln -sfn releases/3 current
 	run -1 replayed deploy
 	[[ $output == *"current points to the refused release; to move the link back, run"* ]]
+	run -1 replayed rollback
+	ln -sfn releases/2 current
 	run -0 replayed rollback
 }
 
