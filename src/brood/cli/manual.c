@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "brood/cli/elsewhere.h"
 #include "lib/client/sibling.h"
 
 #define ENTRY_INDENT 5 /* mandoc's left margin, where the heading of a key starts */
@@ -177,7 +178,8 @@ manual_show(const char *topic)
 	if (dir && strncmp(topic, "conf.", 5) == 0)
 		found = show_key(dir, topic + 5);
 	else if (dir && !strchr(topic, '/'))
-		found = show_page(dir, topic) || show_key(dir, topic) || show_sections(dir, topic);
+		found = show_page(dir, topic) || show_key(dir, topic) ||
+		        (!elsewhere_answer(topic) && show_sections(dir, topic));
 	free(dir);
 	return found;
 }

@@ -7,8 +7,9 @@
 #include <stdbool.h>
 
 /* Shows the manual ("howto", "brood.conf") or the configuration key ("workers", "conf.restart") that
- * `topic` names, or else the section that has it in its heading ("nginx"). If standard output is a terminal, a manual goes through a pager, which replaces this
- * process. Returns false, having printed nothing, if there is no such topic or no manual is installed. */
+ * `topic` names. Any other word finds a section by its heading, unless it is a command of another tool.
+ * If standard output is a terminal, a manual goes through a pager, which replaces this process.
+ * Returns false, having printed nothing, if there is no such topic or no manual is installed. */
 bool manual_show(const char *topic);
 
 #endif

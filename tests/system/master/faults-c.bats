@@ -130,7 +130,7 @@ END
 	all_say 78 'brood.conf:7:.*UTF-8'
 	good_conf
 	printf 'umask = 0\0007\n' >> "$CONF"
-	all_say 78 'brood.conf:8:.*NUL'
+	all_say 78 'brood.conf: is not UTF-8 text'
 	good_conf
 	{ printf '\xef\xbb\xbf'; sed 's/$/\r/' "$CONF"; } > "$T/dos.conf"
 	CONF=$T/dos.conf
