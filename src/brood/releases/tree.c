@@ -125,8 +125,9 @@ remove_entry(int parent, const char *name, dev_t device)
 	if (st.st_dev != device)
 		return -EBUSY;
 	/* Go makes its module cache read-only. Root needs no permission, and chmod would follow a link. */
-	if ((st.st_mode & S_IRWXU) != S_IRWXU && geteuid() != 0)
-		(void)fchmodat(parent, name, S_IRWXU, 0);
+	if ((st.st_mode & S_IRWXU) != S_IRWXU && geteuid() != 0 &&
+	    fchmodat(parent, name, S_IRWXU, 0) < 0)
+		return -errno;
 	dir = open_directory(parent, name);
 	while (dir && (entry = next_entry(dir)))
 		(void)remove_entry(dirfd(dir), entry->d_name, device);
