@@ -81,8 +81,9 @@ trouble_has_lasted(struct app *a, bool awaits_others, char text[ACTION_TEXT_MAX]
 	}
 	text_format(text,
 	    "%s: %" PRIu64 " of the new version's %" PRIu64 " responses were 5xx (for a longer "
-	    "warm-up, set ready_timeout; to deploy it anyway, use `brood restart`)",
-	    a->name, new->errors, new->all);
+	    "warm-up, set ready_timeout; to deploy it anyway, %s)",
+	    a->name, new->errors, new->all,
+	    r->to->is_built ? "stop the app first" : "use `brood restart`");
 	return true;
 }
 
