@@ -24,7 +24,7 @@
 #define SQLITE_PAGE_MIN 512 /* a database consists of whole pages */
 
 /* Which written files count. */
-enum scope { SCOPE_ALL, SCOPE_LOST, SCOPE_LOST_SHARED };
+enum scope { SCOPE_ALL, SCOPE_LOST, SCOPE_LOST_SHARED, SCOPE_UNSHARED };
 
 struct search {
 	const struct store *store;
@@ -89,6 +89,8 @@ note_if_written(void *arg, const char *path, const struct stat *st)
 	if (manifest_has(&s->manifest, path, st) || shared_is_scratch(s->conf, path))
 		return true;
 	if (s->scope == SCOPE_LOST_SHARED && !shared_covers(s->conf, path))
+		return true;
+	if (s->scope == SCOPE_UNSHARED && shared_covers(s->conf, path))
 		return true;
 	if (s->scope != SCOPE_ALL && shared_covers(s->conf, path) && has_copy_in_clone(s, path))
 		return true;
@@ -155,8 +157,8 @@ are_all_shared(const struct search *s)
 static int
 refuse_written(const struct search *s, struct failure *f)
 {
-	(void)failure_set(
-	    f, CLI_FAILED, "files written in %s would be left behind: ", s->release.text);
+	(void)failure_set(f, CLI_FAILED, "files written in %s %s left behind: ", s->release.text,
+	    s->scope == SCOPE_UNSHARED ? "were" : "would be");
 	datacheck_add_some(&f->text, s->found);
 	str_addf(&f->hint, "to keep them, move them to the same paths in %s", s->store->clone);
 	if (are_all_shared(s))
@@ -189,6 +191,14 @@ datacheck_live(
 {
 	return check_written(
 	    &(struct search){.store = s, .conf = conf, .scope = SCOPE_LOST}, live, f);
+}
+
+int
+datacheck_replaced(
+    const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f)
+{
+	return check_written(
+	    &(struct search){.store = s, .conf = conf, .scope = SCOPE_UNSHARED}, release, f);
 }
 
 int

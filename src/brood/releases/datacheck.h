@@ -18,6 +18,9 @@ int datacheck_list_written(const struct store *s, const struct conf_releases *co
 /* Fails if the live release has such files. A shared one passes if the clone has an exact copy. */
 int datacheck_live(
     const struct store *s, const struct conf_releases *conf, unsigned live, struct failure *f);
+/* Fails if a release that is no longer live has such files, unless their paths are shared by now. */
+int datacheck_replaced(
+    const struct store *s, const struct conf_releases *conf, unsigned release, struct failure *f);
 /* Fails if the clone has untracked files that a first release lacks. With 0 for release, assumes that a build would
  * create none of them. */
 int datacheck_clone(

@@ -125,9 +125,36 @@ check_data(const struct built *b, unsigned release, struct failure *f)
 static int
 check_links(const struct built *b, struct failure *f)
 {
+	const struct catalog_entry *last = catalog_last(&b->store.catalog);
+	const struct conf_releases *section = &b->conf->releases;
+
+	/* This saves a walk. Only a rollback gives a release more links than it lists. */
+	if (last && last->number == b->live && b->live_conf &&
+	    words_are_equal(b->live_conf->releases.shared.items, section->shared.items))
+		return 0;
+	return datacheck_links(&b->store, section, b->live, f);
+}
+
+/* An app that saves its state as it stops has written nothing while its release is live. */
+static int
+check_replaced(const struct built *b, struct failure *f)
+{
+	const struct catalog *c = &b->store.catalog;
+
+	for (size_t i = c->len; i-- > 0;)
+		if (c->entries[i].number < b->live && c->entries[i].state == CATALOG_SERVED)
+			return datacheck_replaced(
+			    &b->store, &b->conf->releases, c->entries[i].number, f);
+	return 0;
+}
+
+/* The checks whose results a build cannot change. */
+static int
+check_past(const struct built *b, struct failure *f)
+{
 	if (b->live == 0 || !b->has_section)
 		return 0;
-	return datacheck_links(&b->store, &b->conf->releases, b->live, f);
+	return check_links(b, f) < 0 ? -1 : check_replaced(b, f);
 }
 
 static int
@@ -137,7 +164,7 @@ build_and_deploy(struct built *b, unsigned was_live, struct failure *f)
 
 	(void)was_live;
 	/* The file may have changed during the wait for the lock. */
-	if (check_clone(b, f) < 0 || check_links(b, f) < 0)
+	if (check_clone(b, f) < 0 || check_past(b, f) < 0)
 		return f->exit_code;
 	/* This spares the user a long build. Without one, the second check comes soon enough. */
 	if ((!b->has_section || b->conf->releases.build.len > 0) && check_data(b, 0, f) < 0)
@@ -224,7 +251,7 @@ switch_deploy(struct built *b, struct failure *f)
 		return f->exit_code;
 	if (!b->cli->dry_run)
 		code = take_turn(b, build_and_deploy, f);
-	else if (check_links(b, f) < 0 || check_data(b, 0, f) < 0)
+	else if (check_past(b, f) < 0 || check_data(b, 0, f) < 0)
 		code = f->exit_code;
 	else
 		code = b->has_section ? print_plan(b, f) : hand_to_master(b, 0, false, f);
@@ -263,7 +290,7 @@ has_just_been_refused(const struct built *b)
 		             now.is_edited == last->is_edited;
 		/* A refusal before the build leaves no entry, so repeat those checks. */
 		if (!is_refused && !has_commit_served(&b->store.catalog, now.commit))
-			is_refused = check_clone(b, &ignored) < 0 || check_links(b, &ignored) < 0 ||
+			is_refused = check_clone(b, &ignored) < 0 || check_past(b, &ignored) < 0 ||
 			             check_data(b, 0, &ignored) < 0;
 	}
 	failure_done(&ignored);

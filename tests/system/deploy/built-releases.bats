@@ -256,6 +256,33 @@ gate() {
 	runs birch
 }
 
+@test "state that a worker saves as it stops is not left behind twice" {
+	project '[releases]'
+	deploy_version amber
+	deploy_version birch
+	echo saved > "$STORE/releases/1/state"
+	run -1 brood deploy
+	[[ $output == *"releases/1 were left behind: state"$'\n'*'`shared = state`'* ]]
+	echo newer > state
+	project '[releases]' 'shared = state'
+	brood deploy
+	[ "$(cat "$STORE"/{releases/1,current}/state | xargs)" = "saved newer" ]
+}
+
+@test "a release that moves its socket is refused with advice that works" {
+	need node
+	printf '%s\n' '[releases]' '[app:web]' 'command = node web.js' 'workers = 1' 'min_uptime = 1ms' > brood.conf
+	echo "require('http').createServer().listen('$T/a.sock')" > web.js
+	deploy_version amber
+	sed -i s/a.sock/b.sock/ web.js
+	echo 'ready_timeout = 1s' >> brood.conf
+	retry_until 30 sh -c "brood deploy 2>&1 | grep 'stop the app first: brood stop web'"
+	sed -i '$d' brood.conf
+	brood stop web
+	brood deploy
+	[ -S "$T/b.sock" ]
+}
+
 @test "deploys take turns, and one that is killed or does not wait leaves no lock and a correct link" {
 	local first
 
