@@ -177,6 +177,20 @@ END
 	[[ $output == *'no such process'* ]]
 }
 
+@test "the children of such a worker get no preload script, and are not taken for it" {
+	cat > "$T/parent.cjs" << 'END'
+const child = `require("fs").writeFileSync("options", process.env.NODE_OPTIONS ?? "none"); setInterval(() => {}, 1e6)`;
+require("fs").writeFileSync("parent.pid", String(process.pid));
+require("child_process").spawn("node", ["-e", child]);
+END
+	printf '#!/bin/sh\ncp ../parent.cjs .\nnode parent.cjs\n' > "$T/run.sh"
+	chmod +x "$T/run.sh"
+	COMMAND=$T/run.sh LISTEN=none web 'ready = delay:100ms' 'stop_group = yes'
+	retry_until 30 test -s options
+	[ "$(< options)" = none ]
+	ctl profile web --for 100ms --json | json_holds ".pid == $(< parent.pid)"
+}
+
 @test "without a recorder, the commands name the cause or another tool" {
 	cat > "$T/idle.py" <<< 'import signal; open("'"$T"'/started", "w"); signal.pause()'
 	web 'node_preload = no' '[app:py]' "command = python3 $T/idle.py" 'listen = none' 'ready = delay:100ms' \
