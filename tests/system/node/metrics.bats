@@ -190,7 +190,7 @@ has_timed() {
 	has_metric "brood_app_response_seconds_bucket{app=\"web\",le=\"${2:-+Inf}\"} $1"
 }
 
-@test "response times leave out health checks and event streams, and outlast a reload and an upgrade" {
+@test "response times leave out health checks, event streams and long polls, and outlast a reload and an upgrade" {
 	H2_PORT=$PORT
 	free_port
 	COMMAND="node $TESTS_DIR/system/programs/timed.cjs" web "ready = http:/" "listen = 127.0.0.1:$PORT"
@@ -199,9 +199,10 @@ has_timed() {
 	[[ $(ctl status; ctl metrics) != *@(p50|response_seconds_count)* ]]
 	get '/events?50'
 	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/events?50"
+	get '/socket.io/?50&transport=polling'
 	get '/after?300'
 	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/after?300"
-	retry_until 20 has_counted 4 0
+	retry_until 20 has_counted 5 0
 	retry_until 20 has_timed 2
 	has_timed 0 0.25
 	app_is '.response_ms | .p50 > 250 and .p95 >= .p50 and .p99 >= .p95' true
@@ -213,6 +214,13 @@ has_timed() {
 	ctl upgrade
 	has_timed 3
 	app_is '.response_ms.p99 > 250' true
+}
+
+@test "a thread that computes does not make the event loop busy" {
+	COMMAND="node $TESTS_DIR/system/programs/timed.cjs" web
+	get '/thread?2000'
+	retry_until 20 has_counted 1 0
+	ctl describe web --json | json_holds '[.. | objects | select(has("busy")).busy] | max < 0.2'
 }
 
 @test "pipelined requests are timed separately" {
