@@ -77,7 +77,7 @@ static const struct {
     {HEAP(20971520, 180355072),
         "growing_heap: the heap of web.1 has grown from 20M to 172M in 1m00s; see `brood heap web.1`."},
     {HEAP(10000000, 70000000), NULL},
-    {HEAP(200000000, 599000000), NULL},
+    {HEAP(200000000, 900000000), NULL}, /* garbage that waits for a full collection */
     {WORKER("'open_fds': 900, 'max_fds': 1000"), "few_descriptors: web.1 is using 900 of its 1000"},
     {WORKER("'open_fds': 899, 'max_fds': 1000"), NULL},
     {WORKER("'skipped_runs': 2"), "so 2 runs were skipped"},

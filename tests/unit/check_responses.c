@@ -203,7 +203,7 @@ END_TEST
 /* A heap of 20 MB that grows steadily for grows_s, plus garbage that is collected every cycle_s. */
 static const struct {
 	unsigned growth_mb, grows_s, garbage_mb, cycle_s, asked_s;
-	bool has_tripled;
+	bool is_reported;
 } heaps[] = {
     {152, 60, 8, 3, 60, true}, {152, 60, 8, 3, 200, false}, /* a cache has filled */
     {152, 60, 8, 3, 3600, false}, {0, 1, 500, 5, 600, false}, {0, 1, 30, 200, 86400, false},
@@ -229,7 +229,7 @@ START_TEST(only_a_heap_that_is_still_growing_is_reported)
 	}
 	from = take_number(heap_trend_to_json(&t, now_us), "from_bytes");
 	to = take_number(heap_trend_to_json(&t, now_us), "to_bytes");
-	ck_assert_int_eq(from > 0 && to >= 3 * from, heaps[_i].has_tripled);
+	ck_assert_int_eq(from > 0 && to >= 5 * from, heaps[_i].is_reported);
 	ck_assert_ptr_null(heap_trend_to_json(&t, now_us + 3 * 86400 * SEC));
 }
 END_TEST
