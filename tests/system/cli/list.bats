@@ -143,10 +143,11 @@ bot_died() {
 @test "a program that crashes again and again is named, though it is ready each time" {
 	write_conf shaky << 'END'
 [app:shaky]
-command = sh -c 'until [ -e "$HOME/crash" ]; do sleep 0.02; done; rm "$HOME/crash"; exit 3'
+command = bash -c 'rm "$HOME/broken" && exit 4; echo >&9; until [ -e "$HOME/crash" ]; do sleep 0.02; done; rm "$HOME/crash"; exit 3'
 workers = 1
-ready = delay:10ms
+ready = fd:9
 restart_delay = 10ms
+handover = after
 END
 	start_master
 	for n in 1 2 3; do
@@ -160,6 +161,10 @@ END
 	run -0 brood
 	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often" ]]
 	[[ $(brood status shaky) == *"shaky: 1/1 ready"*"crashes often; see "* ]]
+	touch "$HOME/broken"
+	run -1 ctl reload
+	retry_until 20 has_ready_worker
+	[ "$(json_of '.apps[0] | .crashes_often and has("crashed_ms_ago")' status)" = true ]
 	# A new program deserves another look.
 	run -0 ctl reload
 	[ "$(json_of '.apps[0].crashes_often' status)" = false ]

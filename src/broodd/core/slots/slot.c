@@ -78,7 +78,9 @@ slot_set_generation(struct slot *s, struct generation *g)
 	generation_assign(s->app->core, &s->generation, g);
 	/* The old generation's deaths must not delay the new one. */
 	backoff_clear(&s->backoff);
-	s->app->crash_log = (struct crash_log){0};
+	/* A rollout may still fail, so it clears this only when it is done. */
+	if (s->app->rollout.state == ROLLOUT_NONE)
+		s->app->crash_log = (struct crash_log){0};
 	s->failed_checks = 0;
 	s->owed_us = s->early_us = 0;
 	s->early = false;
