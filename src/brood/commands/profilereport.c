@@ -215,7 +215,8 @@ print_cpu_head(const struct cli *cli, const char *name, const json_t *result)
 
 	term_printf(&cli->term, "", "%s was busy for %.0f%% of %s.%s", name,
 	    share < 100 ? share : 100, age_text(number_of(result, "duration_ms"), age),
-	    share < 2 ? " It had almost nothing to do, so try again under load."
+	    share < 2 ? " It had almost nothing to do, so try again under load. Worker threads and "
+	                "child processes are not recorded."
 	              : " Shares of that time:");
 }
 
