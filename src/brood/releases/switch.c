@@ -274,8 +274,7 @@ has_commit_served(const struct catalog *c, const char *commit)
 	return false;
 }
 
-/* In `deploy || rollback`, the refused deploy has already left the good release running. A failed
- * build does not count: a user whose fix does not compile needs the way back. */
+/* In `deploy || rollback`, the refused deploy has already left the good release running. */
 static bool
 has_just_been_refused(const struct built *b)
 {
@@ -285,8 +284,7 @@ has_just_been_refused(const struct built *b)
 	bool is_refused = false;
 
 	if (git_describe(b->store.clone, &now, &ignored) == 0) {
-		is_refused = last->state == CATALOG_REFUSED &&
-		             strcmp(now.commit, last->commit) == 0 &&
+		is_refused = !catalog_has_served(last) && strcmp(now.commit, last->commit) == 0 &&
 		             now.is_edited == last->is_edited;
 		/* A refusal before the build leaves no entry, so repeat those checks. */
 		if (!is_refused && !has_commit_served(&b->store.catalog, now.commit))

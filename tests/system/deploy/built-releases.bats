@@ -95,9 +95,8 @@ gate() {
 	version cedar 'if'
 	run -1 brood deploy
 	[[ $output == *"release 3 failed after"*"not deployed: the build exited with code 2" ]]
-	brood rollback
-	runs amber
-	brood rollback --to 2
+	run -1 brood rollback
+	[[ $output == *"nothing to undo"*"rollback --to 1"* ]]
 	echo 'workres = 2' >> brood.conf
 	version typo
 	run -78 brood deploy
