@@ -211,15 +211,15 @@ class Client:
         return {"text": "[app:web]\ncommand = node server.js\n"}
 
     def logs(self, request, params):
-        return self.history("log", params, lambda n: {
+        return self.replay("log", params, lambda n: {
             "seq": n, "time": NOW, "app": evil("web"), "slot": params.get("slot", n % 2), "pid": 900,
             "generation": 7, "stream": "out", "line": evil("line %d" % n), "partial": False})
 
     def events(self, request, params):
         name = "process_killed" if MODE == "oom" else "worker_ready"
-        return self.history("event", params, lambda n: event(n, "event %d" % n, name=name))
+        return self.replay("event", params, lambda n: event(n, "event %d" % n, name=name))
 
-    def history(self, method, params, record):
+    def replay(self, method, params, record):
         count = min(params.get("lines", 100), 5)
         for n in range(count):
             self.notify(method, record(n))

@@ -403,7 +403,8 @@ master_is_asleep() {
 	retry_until 20 nobody_leaves
 	retry_until 20 no_dead_registration
 	retry_until 20 master_is_asleep
-	[ "$(count_sockets "$second")" = 0 ]
+	is_closed() { [ "$(count_sockets "$second")" = 0 ]; }
+	retry_until 20 is_closed # the other slot is replaced later
 	stop_master
 }
 

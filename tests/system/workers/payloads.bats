@@ -110,7 +110,7 @@ send_data() {
 	start_master
 	retry_until 20 app_is .ready 2
 	ctl send web '"\u0000"'
-	log_has 'web\.0.*dropped a message.*libbrood'
+	log_has 'web\.0.*dropped a message that the worker cannot parse'
 	log_has 'web\.1.*u0000"]'
 	stop_master
 	log_count_is 'dropped a message' 1
