@@ -71,7 +71,7 @@ def main() -> None:
             rounds = [measure_round(top, release) for release in range(2, 2 + ROUNDS)]
         finally:
             subprocess.run(["brood", "shutdown"], stdout=subprocess.DEVNULL)
-    share, copy, find = map(statistics.median, zip(*rounds))
+    share, copy, find = (statistics.median(r[i] for r in rounds) for i in range(3))
     ratio = share / (copy + find)
     print(f"{'tracked':>8} {'built':>8} {'brood, s':>9} {'cp -a, s':>9} {'find, s':>8} {'ratio':>6}")
     print(f"{tracked:8} {built:8} {share:9.2f} {copy:9.2f} {find:8.2f} {ratio:6.2f}",

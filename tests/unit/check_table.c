@@ -162,7 +162,10 @@ START_TEST(a_cut_counts_two_columns_for_a_wide_character)
 {
 	struct str s = {0};
 
-	term_add_cut(&s, "a\xE6\x97\xA5\xE6\x9C\xAC" "b", 4);
+	term_add_cut(&s,
+	    "a\xE6\x97\xA5\xE6\x9C\xAC"
+	    "b",
+	    4);
 	ck_assert_str_eq(str_text(&s), "a\xE6\x97\xA5");
 	str_free(&s);
 }

@@ -173,6 +173,7 @@ pass_directory(struct pass *p, const struct level *outer, const char *path, size
 		bool is_deleted = errno == ENOENT || errno == ENOTDIR || errno == ELOOP;
 
 		p->at += is_deleted;
+		/* cppcheck-suppress memleak ; the open has failed */
 		return is_deleted ? 0 : -errno;
 	}
 	if (fstat(l.from, &st) < 0)

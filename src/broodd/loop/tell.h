@@ -13,7 +13,7 @@
 struct loop;
 struct obituary;
 
-/* Reports an event. event is a name from broodd(8). who is NULL if the event is about the whole
+/* Reports an event. event is from brood-protocol(7). who is NULL if the event is about the whole
  * cluster. Events at LOG_LEVEL_DEBUG go to the log only. */
 void tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));

@@ -262,7 +262,8 @@ cron_parse(const char *text, struct cron *ret, struct err *e)
 static bool
 is_day(const struct cron *c, int64_t day)
 {
-	time_t noon = (time_t)(day * DAY + DAY / 2); /* leap seconds cannot move it to another day */
+	/* Leap seconds cannot move noon to another day. */
+	time_t noon = (time_t)(day * DAY + DAY / 2);
 	bool by_date, by_weekday;
 	struct tm date;
 

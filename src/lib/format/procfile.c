@@ -41,7 +41,8 @@ join_continued(struct procfile_line *l, char *line)
 struct procfile_line
 procfile_lines_of(char *text)
 {
-	return (struct procfile_line){.rest = text ? text + text_mark_length(text, strlen(text)) : NULL};
+	return (struct procfile_line){
+	    .rest = text ? text + text_mark_length(text, strlen(text)) : NULL};
 }
 
 bool

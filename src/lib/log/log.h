@@ -43,7 +43,7 @@ void log_set_sink(log_sink sink, void *arg);
 
 const char *log_level_to_string(enum log_level level);
 
-/* event: lower_case_name, stable, documented in broodd(8). who may be NULL.
+/* event: lower_case_name, stable, listed in brood-protocol(7). who may be NULL.
  * The same line repeated is folded: it is counted and said once with "repeated N times". */
 void log_write(enum log_level level, const char *event, const struct log_who *who, const char *fmt,
     ...) __attribute__((format(printf, 4, 5)));

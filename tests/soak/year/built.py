@@ -46,7 +46,8 @@ class BuiltProject(Project):
         return {"release": str(newest), "commit": self.git("rev-parse", "HEAD")}
 
     def conf_text(self) -> str:
-        text = f"[releases]\nbuild = mkdir dist && cp release dist\nshared = log/\nkeep = {KEEP}\n" + super().conf_text()
+        text = f"[releases]\nbuild = mkdir dist && cp release dist\nshared = log/\nkeep = {KEEP}\n"
+        text += super().conf_text()
         self.edits[text] = dict(self.settings), dict(self.workers), self.has_extra, self.jobs_log
         return text
 

@@ -233,7 +233,8 @@ class Commands:
         if self.is_in_place or not previous or any(bool(previous[a]) != bool(self.state[a]) for a in APPS):
             previous = None
         last = (self.project.query("history").get("history") or [{}])[-1]
-        is_after_failure = last.get("outcome") == "failed" or any(a.get("rejected_release") for a in model.status["apps"])
+        is_rejected = any(a.get("rejected_release") for a in model.status["apps"])
+        is_after_failure = last.get("outcome") == "failed" or is_rejected
         code = self.run("rollback", *app.split(), may_fail=not previous or model.is_previous_pruned or is_after_failure)
         if code == 0 and not app and not self.other and self.project.breaks(self.project.link, "web") and (
                 self.project.link in model.rejected and self.project.layout == "link"):

@@ -52,7 +52,7 @@ class Walk:
     def follow_live_release(self) -> None:
         if not isinstance(self.project, BuiltProject):
             return
-        live, link = self.model.status["directory"], self.project.store / "current"
+        live, link = str(self.model.status["directory"]), self.project.store / "current"
         if not until(lambda: str(link.resolve()) == live):
             self.ledger.complain("state", f"{live} is live, but `current` leads to {link.resolve()}")
         self.project.check_out_live(live)
