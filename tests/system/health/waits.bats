@@ -52,6 +52,56 @@ count_waits_of_boot() {
 	[ "$(count_waits_of_boot)" = 1 ]
 }
 
+# Saves a busy program as if it had been waited for, and then breaks a file that it loads.
+break_busy_job() {
+	local saved
+
+	printf '[app:job]\ncommand = python3 job.py\nlisten = none\n' > brood.conf
+	cat > job.py <<- 'END'
+		import os, time
+		if not os.path.exists("broken"): time.sleep(1000)
+		while time.process_time() < 1.5: pass
+		raise SystemExit(3)
+	END
+	brood deploy
+	brood shutdown
+	saved=$(echo "$BROOD_STATE_DIR"/saved/*.releases)
+	sed -i -E 's/"job_fingerprint":[1-9][0-9]*/&,"job_never_idles":true/' "$saved"
+	grep -q job_never_idles "$saved"
+	touch broken
+}
+
+@test "a deploy that starts the master waits for a busy program to load" {
+	break_busy_job
+	run -1 brood deploy
+	[[ $output == *'exit 3'* ]]
+}
+
+@test "after a busy program has crashed while loading, a restart waits for it again" {
+	break_busy_job
+	brood start job || true
+	retry_until 30 eval "brood events -n 100 | grep -q 'exit 3'"
+	run -1 brood restart job
+	[[ $output == *'exit 3'* ]]
+}
+
+@test "a boot waits for the port of a supervisord program that is slow to listen" {
+	cat > slow.py <<- END
+		import http.server, time
+		time.sleep(3)
+		server = http.server.HTTPServer(("127.0.0.1", $PORT), http.server.SimpleHTTPRequestHandler)
+		open("bound", "w").close()
+		server.serve_forever()
+	END
+	printf '[program:job]\ncommand=python3 slow.py\ndirectory=%s\n' "$PWD" > supervisord.conf
+	brood start supervisord.conf
+	retry_until 30 test -e bound
+	ctl shutdown
+	rm bound
+	brood start job
+	[ -e bound ]
+}
+
 stop_reason() {
 	json_of 'select(.event == "worker_stopping") | .text' events -n 100 | tail -n 1
 }

@@ -4,6 +4,7 @@
 #include "broodd/core/slots/jobmemory.h"
 
 #include "broodd/core/deploy/rollback.h"
+#include "broodd/core/life/death.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
@@ -84,9 +85,23 @@ jobmemory_on_leave(struct worker *w)
 		action_push_worker(w, ACTION_SAMPLE);
 }
 
+static void
+forget_busy(struct app *a)
+{
+	store(a, (struct job_memory){.fingerprint = a->job.fingerprint});
+}
+
 void
 jobmemory_on_idle(const struct worker *w)
 {
 	if (jobmemory_knows_job(w))
-		store(w->app, (struct job_memory){.fingerprint = w->app->job.fingerprint});
+		forget_busy(w->app);
+}
+
+void
+jobmemory_on_death(const struct death *d)
+{
+	if (!d->end.expected && d->end.code != 0 &&
+	    d->end.uptime_us < CORE_JOB_LOADING_MS * UINT64_C(1000))
+		forget_busy(d->slot->app);
 }

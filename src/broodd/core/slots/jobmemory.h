@@ -14,6 +14,7 @@
 #define ADDRESS_ONLY_BOUND "an address that is only bound"
 
 struct app;
+struct death;
 struct worker;
 
 /* Returns true if an earlier worker with the same fingerprint was a job. */
@@ -31,5 +32,8 @@ void jobmemory_on_bind(const struct worker *w);
 void jobmemory_on_leave(struct worker *w);
 /* That sample shows that the worker has been idle. */
 void jobmemory_on_idle(const struct worker *w);
+/* A crash while the program may have been loading suggests a change that the fingerprint does not cover. The next
+ * worker then has to outlast that time again. */
+void jobmemory_on_death(const struct death *d);
 
 #endif
