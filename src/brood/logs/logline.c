@@ -10,6 +10,7 @@
 #include "lib/log/linelevel.h"
 #include "lib/log/log.h"
 #include "lib/util/clock.h"
+#include "lib/util/fnv.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "lib/client/member.h"
@@ -253,6 +254,12 @@ logline_to_json(const struct logline *line)
 	    (int)line->is_partial);
 }
 
+uint64_t
+logline_hash_app(const char *app)
+{
+	return app ? fnv_add(FNV_BEGIN, app, strlen(app)) : FNV_BEGIN;
+}
+
 bool
 logfilter_is_on(const struct logfilter *f)
 {
@@ -264,15 +271,17 @@ static struct linelevel_run *
 find_run(struct logfilter *f, const struct logline *line)
 {
 	const char *app = line->app ? line->app : "";
+	uint64_t hash = logline_hash_app(app);
 	struct logrun *r;
 
 	for (r = f->runs; r < f->runs + LOGFILTER_RUNS; r++)
-		if (r->slot == line->slot && r->pid == line->pid &&
+		if (r->app_hash == hash && r->slot == line->slot && r->pid == line->pid &&
 		    r->is_stderr == line->is_stderr &&
 		    strncmp(r->app, app, sizeof(r->app) - 1) == 0)
 			return &r->run;
 	r = &f->runs[f->runs_next++ % LOGFILTER_RUNS];
-	*r = (struct logrun){.slot = line->slot, .pid = line->pid, .is_stderr = line->is_stderr};
+	*r = (struct logrun){
+	    .app_hash = hash, .slot = line->slot, .pid = line->pid, .is_stderr = line->is_stderr};
 	(void)snprintf(r->app, sizeof(r->app), "%s", app);
 	return &r->run;
 }
