@@ -45,6 +45,10 @@ class BuiltProject(Project):
         newest = max((self.store / "releases").iterdir(), key=lambda path: int(path.name))
         return {"release": str(newest), "commit": self.git("rev-parse", "HEAD")}
 
+    def needs_build(self) -> bool:
+        live = self.store / "current"
+        return any(read(self.root / name) != read(live / name) for name in ("release", "brood.conf"))
+
     def conf_text(self) -> str:
         text = f"[releases]\nbuild = mkdir dist && cp release dist\nshared = log/\nkeep = {KEEP}\n"
         text += super().conf_text()

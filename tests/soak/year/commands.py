@@ -51,6 +51,7 @@ class Commands:
         """Runs a command, and returns its exit code. If it is alone, it must add one true entry to the history."""
         is_recorded = not self.other and words[0] in ("deploy", "reload", "restart", "rollback", "apply")
         last = max(e["id"] for e in self.project.query("history")["history"]) if is_recorded else 0
+        command = "deploy" if words == ("apply",) and self.project.needs_build() else words[0]
         code = self.project.brood(*words)[0]
         if code and not (may_fail and code in (1, 78)):
             if excuse := self.find_excuse(code, words):
@@ -59,7 +60,7 @@ class Commands:
                 self.ledger.complain("exit", f"`{' '.join(words)}` exited {code}")
         if is_recorded and code in (0, 1):
             new = [e for e in self.project.query("history")["history"] if e["id"] > last]
-            wanted = {"command": words[0], "uid": os.getuid(), "outcome": "failed" if code else "ok"}
+            wanted = {"command": command, "uid": os.getuid(), "outcome": "failed" if code else "ok"}
             if words == ("deploy",) and not self.project.has_typo:
                 wanted |= self.project.history_of_deploy()
             if len(new) != 1 or new[0] | wanted != new[0] or ("cause" in new[0]) != bool(code):
@@ -189,6 +190,8 @@ class Commands:
     def do_apply(self) -> Right:
         if any(v and v.release != self.project.link for v in self.state.values()):
             self.project.add_release("good")  # apply would skip a release that was rejected
+        if self.project.needs_build():
+            return self.roll_out(["apply"], APPS)
         right = self.roll_out(["apply"], self.unstopped())
         if not self.other:
             self.step.touched -= {app for app in right if app != "nap" and right[app] == {self.state[app]}}

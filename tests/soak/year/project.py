@@ -115,6 +115,10 @@ class Project:
         """Returns what the history must say about the deploy that has just ended."""
         return {"release": str(self.directory(self.link)), "commit": f"{self.link:040x}"}
 
+    def needs_build(self) -> bool:
+        """Returns whether `apply` has to build a release, which makes it a deploy."""
+        return False
+
     def cwd(self) -> Path:
         return {"own-conf": self.root / "current", "no-link": self.directory(self.link)}.get(self.layout, self.root)
 
