@@ -39,6 +39,11 @@ replay() {
 		'pause db 0'
 }
 
+@test "so does one whose releases brood builds" {
+	need git
+	replay built 7 'deploy web-crash' 'edit env jobs' apply rollback 'reboot clean'
+}
+
 @test "so does one whose commands reach the link through shells, options and an interpreter" {
 	replay spelled 6 'deploy good' 'rollback all keep' 'crash site' 'reboot clean' rollback
 	replay spelled 8 'deploy jobs-crash keep' 'crash single' 'reboot hard'
