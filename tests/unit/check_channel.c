@@ -8,10 +8,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/proto/outq.h"
 #include "lib/proto/payload.h"
 #include "lib/util/fd.h"
 #include "lib/util/str.h"
 #include "fakeloop.h"
+#include "broodd/worker/backpressure.h"
 #include "broodd/worker/channel.h"
 #include "run_suite.h"
 
@@ -264,6 +266,36 @@ START_TEST(w4_a_receiver_that_is_behind_finds_only_whole_lines_and_less_than_a_f
 }
 END_TEST
 
+/* Returns how many messages of 100 bytes a sender may add in one tick while the receiver takes nothing. */
+static unsigned
+count_allowance(size_t message_max)
+{
+	static char backlog[2 * BACKPRESSURE_BYTES];
+	struct backpressure sender, receiver;
+	struct outq queue;
+	unsigned n = 0;
+
+	outq_init(&queue, CHANNEL_QUEUE_BYTES + message_max);
+	ck_assert_int_eq(outq_push(&queue, backlog, sizeof(backlog), true), 0);
+	backpressure_init(&sender, &f.l.uv, &queue, NULL, NULL);
+	backpressure_init(&receiver, &f.l.uv, &queue, NULL, NULL);
+	receiver.progress_ms -= BACKPRESSURE_WAIT_MS;
+	for (; !sender.is_held; n++)
+		backpressure_charge(&sender, &receiver, 100);
+	uv_close((uv_handle_t *)&sender.timer, NULL);
+	uv_close((uv_handle_t *)&receiver.timer, NULL);
+	turn(1);
+	outq_done(&queue);
+	return n;
+}
+
+START_TEST(w4_a_small_queue_fills_slowly_while_its_receiver_pauses)
+{
+	ck_assert_uint_le(count_allowance(64 * 1024), 100);
+	ck_assert_uint_ge(count_allowance(16 * 1024 * 1024), BACKPRESSURE_BYTES / 100);
+}
+END_TEST
+
 START_TEST(w4_a_held_sender_can_answer_a_drain)
 {
 	open_others();
@@ -307,6 +339,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, w4_a_sender_does_not_wait_for_all_of_a_long_queue);
 	tcase_add_loop_test(tc,
 	    w4_a_receiver_that_is_behind_finds_only_whole_lines_and_less_than_a_full_read, 0, 3);
+	tcase_add_test(tc, w4_a_small_queue_fills_slowly_while_its_receiver_pauses);
 	tcase_add_test(tc, w4_a_held_sender_can_answer_a_drain);
 	tcase_add_test(tc, w4_a_held_sender_is_not_blamed_for_a_missing_pong);
 	tcase_add_test(tc, w4_the_end_of_a_receiver_releases_its_sender);

@@ -3,9 +3,12 @@
  */
 #include "broodd/worker/backpressure.h"
 
+#include <sys/param.h>
 #include <utlist.h>
 
 #include "lib/proto/outq.h"
+
+#define LIMIT_PER_MESSAGE (12 * 1024) /* so the smallest queue gets under 1,000 messages a second */
 
 void
 backpressure_init(struct backpressure *b, uv_loop_t *uv, const struct outq *queue,
@@ -62,6 +65,16 @@ on_tick(uv_timer_t *timer)
 		backpressure_release(sender);
 }
 
+/* Returns how much of an allowance a message uses up. At the full allowance, a burst of short messages would
+ * overflow a small queue after a pause of two seconds. */
+static size_t
+weigh(const struct backpressure *receiver, size_t len)
+{
+	size_t messages = MAX(receiver->queue->limit / LIMIT_PER_MESSAGE, 1);
+
+	return is_reading(receiver) ? len : MAX(len, BACKPRESSURE_BYTES / messages);
+}
+
 void
 backpressure_charge(struct backpressure *sender, struct backpressure *receiver, size_t len)
 {
@@ -79,7 +92,7 @@ backpressure_charge(struct backpressure *sender, struct backpressure *receiver, 
 		set_awaited(sender, receiver);
 	if (sender->awaited != receiver || sender->is_held)
 		return;
-	sender->added_bytes += len;
+	sender->added_bytes += weigh(receiver, len);
 	/* The allowances of many senders together must not fill the queue of a receiver that reads. */
 	has_allowance = q->bytes < q->limit / 2 || !is_reading(receiver);
 	if (has_allowance && sender->added_bytes < BACKPRESSURE_BYTES)

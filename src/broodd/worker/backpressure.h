@@ -7,7 +7,7 @@
  *   the receiver                            the sender is
  *   --------------------------------------  -----------------------------------------------------
  *   took data within BACKPRESSURE_WAIT_MS   held until the receiver has made up for its messages
- *   has taken nothing for longer            allowed BACKPRESSURE_BYTES every BACKPRESSURE_TICK_MS
+ *   has taken nothing for longer            allowed up to BACKPRESSURE_BYTES every BACKPRESSURE_TICK_MS
  *   has taken nothing since it lost some    not held; the full queue drops its oldest (outq.h)
  *
  * A sender is held only once it has added BACKPRESSURE_BYTES to the backlog, so a flood holds up nobody

@@ -164,7 +164,7 @@ END
 
 @test "W4 a flood of messages for a stuck worker delays no command, restart or other worker" {
 	KEYS='message_max = 64K' speakers 4 --only-slot 0 --flood-channel \
-		--send '"{\"brood\":\"send\",\"to\":\"web.1\",\"data\":0}"'
+		--send '"{\"brood\":\"send\",\"to\":\"web.1\",\"data\":\"'"$(printf %0500d 0)"'\"}"'
 	stuck=$(worker 1) old=$(worker 3)
 	retry_until 20 slot_is 0 '.worker.messages_in > 20000' true
 	kill -STOP "$stuck"
