@@ -119,7 +119,7 @@ fill_relinked(struct sim *s, struct core_target *t, const struct generation *g)
 	l->index = s->launches_len;
 	l->temper = rnd_aside(s, 3) == 0 ? TEMPER_CRASHES_AT_BOOT : TEMPER_GOOD;
 	l->offered = g->offered;
-	l->withdrawn = l->may_move = l->hit_cap = false;
+	l->withdrawn = l->may_move = l->hit_cap = l->has_other_ports = false;
 	l->ready_at = l->responses = 0;
 	l->intent = INTENT_START;
 	choose_code(s);

@@ -42,28 +42,35 @@ has_been_fully_up(const struct sim *s, const struct app *a)
 	return a->target_len > 0 && a->rollout.state == ROLLOUT_NONE;
 }
 
-/* Returns true if a queued generation, perhaps with other addresses, came and went within this step. */
+/* Returns true if l is a launch of the same app, between these two. */
 static bool
-has_skipped_generation(const struct sim *s)
+is_between(const struct launch *l, const struct launch *first, const struct launch *last)
 {
-	unsigned forgotten = 0;
+	return l->index > first->index && l->index < last->index &&
+	       strcmp(l->conf.name, first->conf.name) == 0;
+}
 
-	for (size_t i = 0; i < s->actions.len; i++)
-		forgotten += s->actions.items[i].kind == ACTION_FORGET;
-	return forgotten > 1 && has_answered(s);
+/* Returns true if a queued generation with other addresses came and went within this step. */
+static bool
+has_skipped_move(const struct sim *s, const struct launch *first, const struct launch *last)
+{
+	for (size_t i = 0; i < s->actions.len; i++) {
+		const struct action *act = &s->actions.items[i];
+		const struct launch *l = act->kind == ACTION_FORGET ? act->launch : NULL;
+
+		if (l && l->has_other_ports && is_between(l, first, last))
+			return true;
+	}
+	return false;
 }
 
 /* Returns true if the app was given a schedule between these two of its launches. */
 static bool
 has_schedule_between(const struct sim *s, const struct launch *first, const struct launch *last)
 {
-	for (unsigned i = 0; i < s->launches_len; i++) {
-		const struct launch *l = s->launches[i];
-
-		if (l->index > first->index && l->index < last->index && l->conf.schedule.text &&
-		    strcmp(l->conf.name, first->conf.name) == 0)
+	for (unsigned i = 0; i < s->launches_len; i++)
+		if (s->launches[i]->conf.schedule.text && is_between(s->launches[i], first, last))
 			return true;
-	}
 	return false;
 }
 
@@ -120,7 +127,7 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	    a->wanted == APP_REST && has_answered(s) &&
 	    (s->core->deploy.culprit[0] != '\0' || has_note(s, a, NOTE_DEPLOY_FAILED));
 	if (!port->of->live) {
-		if (!port->is_outdated && !has_skipped_generation(s) &&
+		if (!port->is_outdated && !has_skipped_move(s, port->of, g->launch) &&
 		    !has_schedule_between(s, port->of, g->launch))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
@@ -133,6 +140,22 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	} else if (!idle.is_current && has_been_fully_up(s, a)) {
 		wrong(s, "a port stays open although the new generation does not use it");
 	}
+}
+
+static void
+note_addresses(const struct core_target *t)
+{
+	((struct launch *)t->launch)->has_other_ports = !t->same_ports;
+}
+
+void
+ports_before_step(const struct event *ev)
+{
+	/* A release that a worker reaches through its link keeps the app's addresses. */
+	if (has_target(ev) && ev->kind != EVENT_RELINKED)
+		note_addresses(&ev->target);
+	for (size_t i = 0; ev->kind == EVENT_CONFIGURE && i < ev->configure.len; i++)
+		note_addresses(&ev->configure.targets[i]);
 }
 
 void

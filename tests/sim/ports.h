@@ -7,6 +7,8 @@
 
 #include "world.h"
 
+/* Records which of the event's launches have other addresses than the running generation. */
+void ports_before_step(const struct event *ev);
 /* Call this after each step. */
 void check_ports(struct sim *s);
 

@@ -258,6 +258,7 @@ step(struct sim *s, struct event *ev)
 	releases_before_step(s, ev);
 	migrations_before_step(s, ev);
 	outcomes_before_step(s, ev);
+	ports_before_step(ev);
 	s->actions.len = 0;
 	direct_output(s, ev, true);
 	first_failure = plan_shortage(s, ev);

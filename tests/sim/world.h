@@ -61,6 +61,7 @@ struct launch {
 	enum intent intent;
 	bool is_restart; /* it came with EVENT_RESTART */
 	bool stops_first; /* as in core_target */
+	bool has_other_ports; /* it came without core_target.same_ports */
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
 	enum manner manner;
