@@ -101,6 +101,25 @@ END
 	[ -z "$(find . -maxdepth 1 -type s)" ]
 }
 
+@test "a supervisord program's socket stays open, although the old process stops first" {
+	touch jealous
+	printf '[program:web]\ncommand=python3 app.py\ndirectory=%s\n' "$T" > supervisord.conf
+	brood apply supervisord.conf
+	retry_until 20 is_served
+	ctl reload
+	retry_until 20 left_all
+	reloads_without_loss
+	is_served
+	ctl shutdown
+}
+
+@test "a single copy keeps its own socket" {
+	start_app --single
+	retry_until 20 is_served
+	[ ! -e .app.sock.brood ]
+	ctl shutdown
+}
+
 @test "a deleted socket file comes back, also after an upgrade and with its spare link gone" {
 	start_app
 	before=$(pids)
@@ -229,20 +248,34 @@ while not os.path.exists("finished"):
 END
 	printf '#!/bin/sh\nnode app.js\nexit\n' > start
 	chmod +x start
-	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set stop_timeout=60s -- ./start
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set stop_timeout=60s "$@"
 	retry_until 60 test -S app.sock
 	spawn python3 client.py
 	retry_until 60 test -e started
 }
 
 @test "a busy Node.js worker behind a wrapper stops accepting in a reload" {
-	start_busy_node
+	start_busy_node -- ./start
 	ctl reload web
 	retry_until 60 left_all
 	touch finished
 	wait "$SPAWNED"
 	run ! grep 'still in flight' <(ctl events)
 	ctl shutdown
+}
+
+@test "a busy Node.js program that stops first, as from a supervisord file, stops accepting in a reload" {
+	for command in "--set node_primary=yes -- node app.js" "-- ./start"; do
+		rm -f started finished
+		# shellcheck disable=SC2086
+		start_busy_node --set handover=after $command
+		ctl reload web
+		retry_until 60 left_all
+		touch finished
+		wait "$SPAWNED"
+		run ! grep 'still in flight' <(ctl events)
+		ctl delete web
+	done
 }
 
 @test "a socket that the command names is the app's address, even if it opens after the worker counts as ready" {
