@@ -310,13 +310,14 @@ ended() {
 	[[ -z $status || $status == *$'\nState:\tZ'*$'\nThreads:\t1\n'* ]]
 }
 
-# The flag is PF_FORKNOEXEC. The command line is empty until execve() has set up the new environment.
+# The flag is PF_FORKNOEXEC. execve() then sets up the command line, the environment, and last the address of
+# the code. For another user's process, that address always reads as 1.
 has_execed_or_ended() {
 	local stat fields
 
 	! ended "$1" || return 0
 	read -r stat < "/proc/$1/stat" && read -r -a fields <<< "${stat##*) }" &&
-		((!(fields[6] & 0x40))) && read -r -n 1 _ < "/proc/$1/cmdline"
+		((!(fields[6] & 0x40) && fields[23] != 0)) && read -r -n 1 _ < "/proc/$1/cmdline"
 }
 
 await_exec() {

@@ -290,7 +290,7 @@ serves() {
 @test "an app's brood object overrides the translation, and survives a reload of the file" {
 	apps 'name: "a", out_file: "a.log", brood: {log_lines: "text"}'
 	run -0 pm2 start apps.json
-	mkdir sub && cp idle.sh sub && echo V=1 > sub/a.env
+	mkdir sub && cp idle.sh sub && echo FROM_FILE=1 > sub/a.env
 	apps 'name: "a", args: "bare", cwd: "sub", out_file: "a.log", kill_timeout: 3000,
 		brood: {log_lines: "raw", env_file: "a.env", stop_timeout: "7s", log_keep: 3, log_rotate: "1M", stop_group: false, nice: null}'
 	for _ in 1 2; do
@@ -298,7 +298,7 @@ serves() {
 		[[ $output != *note:* ]]
 	done
 	retry_until 30 awk '$0 == "hello bare" { n++ } END { exit n != 2 }' sub/a.log
-	has_variable a V=1
+	has_variable a FROM_FILE=1
 	run -0 brood import pm2 apps.json
 	[[ $output == *$'\nstop_timeout = 7s\n'* && $output == *$'\nstop_group = no\n'* && $output == *$'\nlog_keep = 3\n'* ]]
 }

@@ -403,11 +403,11 @@ plans() {
 }
 
 @test "brood.KEY overrides the translation, and survives a conversion" {
-	echo V=1 > conf.d/a.env
+	echo FROM_FILE=1 > conf.d/a.env
 	program a 'brood.env_file=%(program_name)s.env' brood.stop_timeout=7s stopwaitsecs=3 \
 		'[DEFAULT]' brood.log_lines=raw brood.stop_timeout=9s
 	brood apply "$F"
-	has_variable a V=1
+	has_variable a FROM_FILE=1
 	run -0 brood import "$F"
 	[[ $output == *$'\nstop_timeout = 7s\n'*$'\nlog_lines = raw\n'* && $output != *recognize* ]]
 }
