@@ -54,9 +54,9 @@ wrapped_is_drained(struct wrapped *x)
 	return x->len == 0;
 }
 
-void
+bool
 wrapped_stop_accepting(pid_t pid, int number)
 {
-	if (runs_node(pid) && proc_has_handler(pid, LOOPWATCH_STOP_ACCEPTING))
-		(void)sigqueue(pid, LOOPWATCH_STOP_ACCEPTING, (union sigval){.sival_int = number});
+	return runs_node(pid) && proc_has_handler(pid, LOOPWATCH_STOP_ACCEPTING) &&
+	       sigqueue(pid, LOOPWATCH_STOP_ACCEPTING, (union sigval){.sival_int = number}) == 0;
 }

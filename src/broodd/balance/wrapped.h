@@ -26,7 +26,8 @@ struct wrapped {
 void wrapped_drain(struct wrapped *ret, pid_t pid);
 /* Returns true if all recorded processes have finished draining or have exited. */
 bool wrapped_is_drained(struct wrapped *x);
-/* If process pid has the addon, makes it stop accepting from the socket that is its descriptor `number`. */
-void wrapped_stop_accepting(pid_t pid, int number);
+/* If process pid has the addon, makes it stop accepting from the socket that is its descriptor `number`, and
+ * returns true. */
+bool wrapped_stop_accepting(pid_t pid, int number);
 
 #endif

@@ -113,11 +113,15 @@ END
 	ctl shutdown
 }
 
-@test "a single copy keeps its own socket" {
-	start_app --single
-	retry_until 20 is_served
-	[ ! -e .app.sock.brood ]
-	ctl shutdown
+@test "an app that is single, or set to stop first, may refuse a path that exists" {
+	sed -i '0,/os.unlink(path)/s//sys.exit("the path exists")/' app.py
+	for option in --single --set=handover=after; do
+		start_app -n 1 "$option"
+		retry_until 20 is_served
+		ctl reload web
+		retry_until 20 is_served
+		ctl delete web
+	done
 }
 
 @test "a deleted socket file comes back, also after an upgrade and with its spare link gone" {
@@ -213,7 +217,7 @@ END
 }
 
 # The client finishes a request only once its worker has accepted another, or after two seconds.
-# So a worker is never idle as long as it accepts.
+# So a worker is never idle as long as it accepts. With TCP_PORT, both use that port instead of app.sock.
 start_busy_node() {
 	need node
 	cat > app.js << 'END'
@@ -222,11 +226,11 @@ fs.rmSync(socketPath, {force: true});
 require("http").createServer((request, response) => {
 	response.writeHead(200, `${process.pid}`).flushHeaders();
 	request.on("end", () => response.end("done")).resume();
-}).listen(socketPath);
+}).listen(process.env.TCP_PORT || socketPath);
 END
 	cat > client.py << 'END'
 import os, select, socket, time
-held, c = {}, None
+held, c, port = {}, None, os.environ.get("TCP_PORT")
 def finish(pid):
     with held.pop(pid)[0] as old:
         old.sendall(b".")
@@ -234,8 +238,8 @@ def finish(pid):
         open("started", "w").close()
 while not os.path.exists("finished"):
     if not c:
-        c = socket.socket(socket.AF_UNIX)
-        c.connect("app.sock")
+        c = socket.socket(socket.AF_INET if port else socket.AF_UNIX)
+        c.connect(("127.0.0.1", int(port)) if port else "app.sock")
         c.sendall(b"POST / HTTP/1.0\r\nContent-Length: 1\r\n\r\n")
     if select.select([c], [], [], 0.1)[0]:
         pid = c.recv(999).split()[2]
@@ -249,7 +253,7 @@ END
 	printf '#!/bin/sh\nnode app.js\nexit\n' > start
 	chmod +x start
 	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set stop_timeout=60s "$@"
-	retry_until 60 test -S app.sock
+	[ -n "${TCP_PORT:-}" ] || retry_until 60 test -S app.sock
 	spawn python3 client.py
 	retry_until 60 test -e started
 }
@@ -268,7 +272,7 @@ END
 	for command in "--set node_primary=yes -- node app.js" "-- ./start"; do
 		rm -f started finished
 		# shellcheck disable=SC2086
-		start_busy_node --set handover=after $command
+		start_busy_node --set handover=after -e SUPERVISOR_ENABLED=1 $command
 		ctl reload web
 		retry_until 60 left_all
 		touch finished
@@ -276,6 +280,27 @@ END
 		run ! grep 'still in flight' <(ctl events)
 		ctl delete web
 	done
+}
+
+@test "so does one whose successor is the first with handover = after" {
+	start_busy_node -- ./start
+	brood deploy web --set handover=after
+	retry_until 60 left_all
+	touch finished
+	wait "$SPAWNED"
+	ctl events | grep 'the old copy stops before'
+	run ! grep 'still in flight' <(ctl events)
+	ctl shutdown
+}
+
+@test "behind a script, it also finishes its requests on a TCP port without steering" {
+	export BROOD_STEER_SWAP=no TCP_PORT=$PORT
+	start_busy_node --no-offer --set handover=after -e "TCP_PORT=$PORT" -- ./start
+	ctl reload web
+	retry_until 60 left_all
+	touch finished
+	wait "$SPAWNED"
+	ctl shutdown
 }
 
 @test "a socket that the command names is the app's address, even if it opens after the worker counts as ready" {
