@@ -249,6 +249,8 @@ while not os.path.exists("finished"):
     for pid in [pid for pid in held if time.monotonic() > held[pid][1] + 2]:
         finish(pid)
     time.sleep(0.01)
+for pid in list(held):
+    finish(pid)
 END
 	printf '#!/bin/sh\nnode app.js\nexit\n' > start
 	chmod +x start
