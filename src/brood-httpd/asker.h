@@ -9,7 +9,6 @@
 #define BROOD_HTTPD_ASKER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "brood.h"

@@ -6,8 +6,6 @@
 #ifndef BROOD_HTTPD_HOSTS_H
 #define BROOD_HTTPD_HOSTS_H
 
-#include <stdbool.h>
-
 /* host: the header Host, with or without a port, or NULL. Allowed are none (no browser), IP addresses,
  * localhost and what ends in .localhost, the machine's name as a whole or up to its first dot, and the
  * names in `names`, which are separated by spaces. */

@@ -5,7 +5,6 @@
 #ifndef BROOD_HTTPD_HTTPD_H
 #define BROOD_HTTPD_HTTPD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "brood.h"

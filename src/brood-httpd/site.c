@@ -17,7 +17,6 @@
 #include "lib/client/overview.h"
 #include "lib/client/promtext.h"
 #include "brood-httpd/asker.h"
-#include "brood-httpd/assets.h"
 #include "brood-httpd/history.h"
 #include "brood-httpd/hosts.h"
 #include "brood-httpd/httpd.h"
@@ -248,25 +247,35 @@ ask(struct visit visit, bool with_reports)
 
 /* --- the routes ---------------------------------------------------------------------------------- */
 
+static const unsigned char page_html[] = {
+#embed "page.html"
+};
+static const unsigned char page_css[] = {
+#embed "page.css"
+};
+static const unsigned char page_js[] = {
+#embed "page.js"
+};
+
 static void
 get_html(struct brood_request *r, void *httpd)
 {
 	(void)httpd;
-	respond(r, 200, "text/html; charset=utf-8", asset_html, asset_html_len);
+	respond(r, 200, "text/html; charset=utf-8", page_html, sizeof(page_html));
 }
 
 static void
 get_css(struct brood_request *r, void *httpd)
 {
 	(void)httpd;
-	respond(r, 200, "text/css; charset=utf-8", asset_css, asset_css_len);
+	respond(r, 200, "text/css; charset=utf-8", page_css, sizeof(page_css));
 }
 
 static void
 get_js(struct brood_request *r, void *httpd)
 {
 	(void)httpd;
-	respond(r, 200, "text/javascript; charset=utf-8", asset_js, asset_js_len);
+	respond(r, 200, "text/javascript; charset=utf-8", page_js, sizeof(page_js));
 }
 
 static void

@@ -5,7 +5,6 @@
 #ifndef BROOD_NODE_RECORDSOCKET_H
 #define BROOD_NODE_RECORDSOCKET_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 /* Called in the loop's thread. It takes over fd. */

@@ -4,7 +4,6 @@
 #ifndef BROOD_TOP_COLUMNS_H
 #define BROOD_TOP_COLUMNS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "brood-top/model.h"

@@ -5,7 +5,6 @@
 #ifndef BROOD_TOP_MODEL_H
 #define BROOD_TOP_MODEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -4,8 +4,6 @@
 #ifndef BROOD_TOP_SCREEN_H
 #define BROOD_TOP_SCREEN_H
 
-#include <stdbool.h>
-
 #include "brood-top/details.h"
 #include "brood-top/model.h"
 

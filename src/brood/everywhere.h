@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_EVERYWHERE_H
 #define BROOD_CLI_EVERYWHERE_H
 
-#include <stdbool.h>
-
 struct cli;
 
 /* Carries out one of these verbs if name is "all", or with --all, one master after the other. Sets *ret_code

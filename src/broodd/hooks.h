@@ -7,7 +7,6 @@
 #define BROOD_MASTER_HOOKS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct loop;
 struct journal_event;

@@ -9,7 +9,6 @@
 #ifndef BROOD_WATCHLOOP_H
 #define BROOD_WATCHLOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The history of one file. All zero is a file that has not been saved. Times are in milliseconds. */

@@ -6,7 +6,6 @@
  * GET /cpu?ms=N computes.
  */
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>

@@ -5,8 +5,6 @@
 #ifndef PORTS_H
 #define PORTS_H
 
-#include <stdbool.h>
-
 /* Returns true if no process listens on the port, on any address of either family. */
 bool port_is_free(int port);
 

@@ -4,7 +4,6 @@
 #ifndef PROCESSES_H
 #define PROCESSES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 typedef void process_fn(const char *pid, void *arg);

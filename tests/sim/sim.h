@@ -6,7 +6,6 @@
 #ifndef BROOD_TESTS_SIM_H
 #define BROOD_TESTS_SIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

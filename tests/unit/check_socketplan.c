@@ -21,7 +21,7 @@ static const struct {
     {BALANCE_DISPATCH, TOPOLOGY_DISPATCHED, TOPOLOGY_DISPATCHED, TOPOLOGY_DISPATCHED,
         AFFINITY_NONE},
 };
-_Static_assert(LEN(topologies) == BALANCE_MAX, "every balance needs a row");
+static_assert(LEN(topologies) == BALANCE_MAX, "every balance needs a row");
 
 START_TEST(balance_and_sockets_choose_the_topology)
 {

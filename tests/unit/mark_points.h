@@ -17,7 +17,7 @@
 static __attribute__((noinline, unused)) void
 sample_mark_point(const char *file, int line)
 {
-	static _Thread_local unsigned count;
+	static thread_local unsigned count;
 
 	count++;
 	if (count <= MARK_POINTS_EXACT || count % MARK_POINTS_INTERVAL == 0)

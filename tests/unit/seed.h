@@ -6,7 +6,6 @@
 #define BROOD_TESTS_UNIT_SEED_H
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #define BROOD_TESTS_UNIT_SKIP_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <unistd.h>
 

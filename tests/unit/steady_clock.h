@@ -10,7 +10,6 @@
 #define BROOD_TESTS_UNIT_STEADY_CLOCK_H
 
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/epoll.h>
 #include <sys/syscall.h>
@@ -22,7 +21,7 @@
 #define STEADY_NS_PER_S  INT64_C(1000000000)
 #define STEADY_EXPORT    __attribute__((visibility("default")))
 
-static _Thread_local struct {
+static thread_local struct {
 	bool is_on;
 	int64_t now_ns;
 	int64_t real_ns; /* at the previous reading */
@@ -73,7 +72,7 @@ clock_gettime(clockid_t id, struct timespec *ret)
 STEADY_EXPORT int
 epoll_pwait(int set, struct epoll_event *events, int len, int ms, const sigset_t *mask)
 {
-	static _Thread_local int (*next)(int, struct epoll_event *, int, int, const sigset_t *);
+	static thread_local int (*next)(int, struct epoll_event *, int, int, const sigset_t *);
 	int n;
 
 	if (next == NULL)

@@ -4,7 +4,6 @@
  */
 #include "brood/cli/lastwords.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,8 +4,6 @@
 #ifndef BROOD_CLI_MANUAL_H
 #define BROOD_CLI_MANUAL_H
 
-#include <stdbool.h>
-
 /* Shows the manual ("howto", "brood.conf") or the configuration key ("workers", "conf.restart") that
  * `topic` names. Any other word finds a section by its heading, unless it is a command of another tool.
  * If standard output is a terminal, a manual goes through a pager, which replaces this process.

@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_SESSION_H
 #define BROOD_CLI_SESSION_H
 
-#include <stdbool.h>
-
 /* Returns true if the absolute path disappears at logout or reboot. */
 bool session_owns(const char *path);
 

@@ -5,7 +5,6 @@
 #ifndef BROOD_CLI_SYSTEMCTL_H
 #define BROOD_CLI_SYSTEMCTL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -4,7 +4,6 @@
 #ifndef BROOD_CLI_TABLE_H
 #define BROOD_CLI_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/client/term.h"

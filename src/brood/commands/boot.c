@@ -416,7 +416,7 @@ explain_linger(const struct cli *cli)
 }
 
 static int
-unreachable(const struct cli *cli, const char *said)
+explain_silence(const struct cli *cli, const char *said)
 {
 	cli_fail(cli, CLI_SYSTEM, "the service manager does not answer: %.*s",
 	    (int)strcspn(said, "\n"), said);
@@ -608,7 +608,7 @@ enable_chosen(
 		r = find_unit(&unit); /* the manager may not have been running before */
 	}
 	if (r == -EIO)
-		code = linger < 0 ? explain_linger(cli) : unreachable(cli, str_text(&unit));
+		code = linger < 0 ? explain_linger(cli) : explain_silence(cli, str_text(&unit));
 	else
 		code = mark(cli, l, true);
 	if (code == CLI_OK)
@@ -721,7 +721,7 @@ cmd_disable(const struct cli *cli, struct target *t)
 		if (r == 0)
 			code = remove_from_systemd(cli, unit.data);
 		else if (r == -EIO)
-			code = unreachable(cli, str_text(&unit));
+			code = explain_silence(cli, str_text(&unit));
 	}
 	if (code == CLI_OK && cli->json)
 		print_result(cli, &l, r == 0 ? unit.data : NULL);

@@ -4,8 +4,6 @@
 #ifndef BROOD_CLI_BOOT_H
 #define BROOD_CLI_BOOT_H
 
-#include <stdbool.h>
-
 struct cli;
 struct saved_list;
 

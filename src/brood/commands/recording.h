@@ -6,7 +6,6 @@
 #define BROOD_CLI_RECORDING_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/util/str.h"

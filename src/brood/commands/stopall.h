@@ -6,7 +6,6 @@
 #define BROOD_CLI_STOPALL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct cli;
 struct instance_list;

@@ -6,7 +6,6 @@
 #define BROOD_COMMANDS_WHYDETAILS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cli;

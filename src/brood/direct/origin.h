@@ -7,7 +7,6 @@
 #define BROOD_DIRECT_ORIGIN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/util/words.h"
 

@@ -4,7 +4,6 @@
 #ifndef BROOD_DIRECT_RIVAL_H
 #define BROOD_DIRECT_RIVAL_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct rival {

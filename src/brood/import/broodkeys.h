@@ -5,8 +5,6 @@
 #ifndef BROOD_IMPORT_BROODKEYS_H
 #define BROOD_IMPORT_BROODKEYS_H
 
-#include <stdbool.h>
-
 #include "brood/import/import.h"
 #include "lib/util/str.h"
 

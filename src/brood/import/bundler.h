@@ -4,8 +4,6 @@
 #ifndef BROOD_IMPORT_BUNDLER_H
 #define BROOD_IMPORT_BUNDLER_H
 
-#include <stdbool.h>
-
 struct words;
 
 /* Returns true if the command is known to end when its standard input ends. A word of it may be a

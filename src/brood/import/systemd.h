@@ -4,7 +4,6 @@
 #ifndef BROOD_IMPORT_SYSTEMD_H
 #define BROOD_IMPORT_SYSTEMD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"

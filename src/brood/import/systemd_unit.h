@@ -5,7 +5,6 @@
 #ifndef BROOD_IMPORT_SYSTEMD_UNIT_H
 #define BROOD_IMPORT_SYSTEMD_UNIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"

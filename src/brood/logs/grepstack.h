@@ -4,7 +4,6 @@
 #ifndef BROOD_CLI_GREPSTACK_H
 #define BROOD_CLI_GREPSTACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct logline;

@@ -6,7 +6,6 @@
 #ifndef BROOD_CLI_LOGFILE_H
 #define BROOD_CLI_LOGFILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -6,7 +6,6 @@
 #define BROOD_CLI_LOGGAP_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct logline;

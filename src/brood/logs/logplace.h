@@ -5,7 +5,6 @@
 #define BROOD_CLI_LOGPLACE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "brood/logs/logline.h"

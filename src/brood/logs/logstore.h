@@ -4,7 +4,6 @@
 #ifndef BROOD_CLI_LOGSTORE_H
 #define BROOD_CLI_LOGSTORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -4,7 +4,6 @@
 #ifndef BROOD_CLI_LOGTRAIL_H
 #define BROOD_CLI_LOGTRAIL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

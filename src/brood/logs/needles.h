@@ -5,7 +5,6 @@
 #ifndef BROOD_LOGS_NEEDLES_H
 #define BROOD_LOGS_NEEDLES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define NEEDLES_MAX      8

@@ -6,7 +6,6 @@
 #define BROOD_LOGS_OWNLOG_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 typedef bool ownlog_filter_fn(const void *arg, const char *path);

@@ -5,7 +5,6 @@
 #ifndef BROOD_CLI_RAWLOG_H
 #define BROOD_CLI_RAWLOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

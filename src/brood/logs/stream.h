@@ -6,7 +6,6 @@
 #define BROOD_CLI_STREAM_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -72,7 +72,7 @@ copy_sources(const struct built *b, struct catalog_entry *entry, int directory, 
 
 /* --- the command ---------------------------------------------------------------------------- */
 
-static _Noreturn void
+[[noreturn]] static void
 become_shell(const struct built *b, const char *directory, const char *command)
 {
 	int null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);

@@ -5,7 +5,6 @@
 #define BROOD_RELEASES_BUILT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "brood/releases/store.h"
 #include "brood/target/naming.h"

@@ -6,8 +6,6 @@
 #ifndef BROOD_RELEASES_BUILTVERBS_H
 #define BROOD_RELEASES_BUILTVERBS_H
 
-#include <stdbool.h>
-
 struct cli;
 struct target;
 

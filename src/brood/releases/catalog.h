@@ -4,7 +4,6 @@
 #ifndef BROOD_RELEASES_CATALOG_H
 #define BROOD_RELEASES_CATALOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef BROOD_RELEASES_MANIFEST_H
 #define BROOD_RELEASES_MANIFEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

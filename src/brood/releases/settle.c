@@ -178,7 +178,7 @@ detach(int lock_fd, int wait_fd)
 	return true;
 }
 
-static _Noreturn void
+[[noreturn]] static void
 run_child(struct built *b, int wait_fd)
 {
 	static struct cli patient;

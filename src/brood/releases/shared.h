@@ -5,8 +5,6 @@
 #ifndef BROOD_RELEASES_SHARED_H
 #define BROOD_RELEASES_SHARED_H
 
-#include <stdbool.h>
-
 struct cli;
 struct conf;
 struct conf_releases;

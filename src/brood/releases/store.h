@@ -6,7 +6,6 @@
 #define BROOD_RELEASES_STORE_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "brood/releases/catalog.h"
 

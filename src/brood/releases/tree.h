@@ -6,7 +6,6 @@
 #define BROOD_RELEASES_TREE_H
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 struct str;

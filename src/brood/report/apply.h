@@ -5,7 +5,6 @@
 #define BROOD_CLI_APPLY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct cli;
 

@@ -4,7 +4,6 @@
 #ifndef BROOD_CLI_BOOTCHECK_H
 #define BROOD_CLI_BOOTCHECK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/util/str.h"

@@ -5,7 +5,6 @@
 #define BROOD_COMMANDS_EXPLAIN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define EXPLAIN_QUERY_MS 10000

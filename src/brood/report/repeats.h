@@ -6,7 +6,6 @@
 #define BROOD_CLI_REPEATS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct str;
 

@@ -5,7 +5,6 @@
 #define BROOD_CLI_SUMMARY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct app_tally;
 struct cli;

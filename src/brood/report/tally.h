@@ -5,7 +5,6 @@
 #define BROOD_CLI_TALLY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/util/str.h"

@@ -4,8 +4,6 @@
 #ifndef BROOD_START_CHANGE_H
 #define BROOD_START_CHANGE_H
 
-#include <stdbool.h>
-
 struct cli;
 struct target;
 

@@ -4,8 +4,6 @@
 #ifndef BROOD_START_EDIT_H
 #define BROOD_START_EDIT_H
 
-#include <stdbool.h>
-
 #include "lib/conf/conftext.h"
 #include "lib/util/words.h"
 

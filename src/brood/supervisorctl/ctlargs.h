@@ -4,7 +4,6 @@
 #ifndef BROOD_SUPERVISORCTL_CTLARGS_H
 #define BROOD_SUPERVISORCTL_CTLARGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/words.h"

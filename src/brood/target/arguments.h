@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_ARGUMENTS_H
 #define BROOD_CLI_ARGUMENTS_H
 
-#include <stdbool.h>
-
 struct cli;
 struct target;
 

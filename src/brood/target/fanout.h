@@ -6,7 +6,6 @@
 #define BROOD_CLI_FANOUT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct cli;
 struct saved_list;

@@ -6,7 +6,6 @@
 #define BROOD_TARGET_MEMO_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* One app's view of the stored object, from which it borrows. memo_read() gives "" for a missing text. */

@@ -4,7 +4,6 @@
 #include "brood/target/naming.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,8 +5,6 @@
 #ifndef BROOD_START_PROCFILECONF_H
 #define BROOD_START_PROCFILECONF_H
 
-#include <stdbool.h>
-
 struct cli;
 struct failure;
 struct str;

@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_PROGRAM_H
 #define BROOD_CLI_PROGRAM_H
 
-#include <stdbool.h>
-
 #include "lib/format/filekind.h"
 
 struct cli;

@@ -5,8 +5,6 @@
 #ifndef BROOD_START_PROJECT_H
 #define BROOD_START_PROJECT_H
 
-#include <stdbool.h>
-
 #include "brood/target/naming.h"
 #include "lib/client/rpcclient.h"
 #include "lib/util/words.h"

@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_PYAPP_H
 #define BROOD_CLI_PYAPP_H
 
-#include <stdbool.h>
-
 struct pyapp {
 	/* The part of the application's module that describes it, such as "shop" of
 	 * shop.wsgi:application; or a directory, such as "." for main:app. mem_free(). NULL: no memory. */

@@ -7,8 +7,6 @@
 #ifndef BROOD_CLI_REACH_H
 #define BROOD_CLI_REACH_H
 
-#include <stdbool.h>
-
 #include "lib/util/words.h"
 
 struct cli;

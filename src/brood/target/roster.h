@@ -5,7 +5,6 @@
 #define BROOD_TARGET_ROSTER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "brood/target/memo.h"
 

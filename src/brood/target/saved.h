@@ -6,7 +6,6 @@
 #ifndef BROOD_CLI_SAVED_H
 #define BROOD_CLI_SAVED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"

@@ -5,8 +5,6 @@
 #ifndef BROOD_CLI_SERVED_H
 #define BROOD_CLI_SERVED_H
 
-#include <stdbool.h>
-
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 

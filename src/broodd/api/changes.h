@@ -6,7 +6,6 @@
 #define BROOD_CTL_CHANGES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"

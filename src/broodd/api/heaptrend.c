@@ -3,8 +3,6 @@
  */
 #include "broodd/api/heaptrend.h"
 
-#include <stdbool.h>
-
 #include "broodd/api/json.h"
 
 #define SECOND_US        UINT64_C(1000000)

@@ -6,7 +6,6 @@
 #define BROOD_API_REQUESTLOG_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

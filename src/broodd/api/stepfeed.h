@@ -7,7 +7,6 @@
 #define BROOD_API_STEPFEED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

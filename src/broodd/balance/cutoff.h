@@ -8,7 +8,6 @@
 #ifndef BROOD_BALANCE_CUTOFF_H
 #define BROOD_BALANCE_CUTOFF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -5,8 +5,6 @@
 #ifndef BROOD_BALANCE_MIGRATE_H
 #define BROOD_BALANCE_MIGRATE_H
 
-#include <stdbool.h>
-
 #include "broodd/balance/rescue.h"
 
 extern const struct rescue_method migrate_rescue;

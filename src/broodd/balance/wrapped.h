@@ -9,7 +9,6 @@
 #ifndef BROOD_BALANCE_WRAPPED_H
 #define BROOD_BALANCE_WRAPPED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

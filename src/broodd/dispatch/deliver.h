@@ -6,8 +6,6 @@
 #ifndef BROOD_BALANCE_DELIVER_H
 #define BROOD_BALANCE_DELIVER_H
 
-#include <stdbool.h>
-
 struct listener;
 struct loop;
 struct worker;

@@ -14,7 +14,6 @@
 #ifndef BROOD_PROCESS_BINDCALL_H
 #define BROOD_PROCESS_BINDCALL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/event.h"

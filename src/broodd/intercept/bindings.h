@@ -9,7 +9,6 @@
 #define BROOD_PROCESS_BINDINGS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 

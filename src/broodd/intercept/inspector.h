@@ -6,7 +6,6 @@
 #ifndef BROOD_PROCESS_INSPECTOR_H
 #define BROOD_PROCESS_INSPECTOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

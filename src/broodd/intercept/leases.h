@@ -8,7 +8,6 @@
 #ifndef BROOD_PROCESS_LEASES_H
 #define BROOD_PROCESS_LEASES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/event.h"

@@ -4,7 +4,6 @@
 #ifndef BROOD_PROCESS_SOCKUSERS_H
 #define BROOD_PROCESS_SOCKUSERS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct loop;

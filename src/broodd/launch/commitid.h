@@ -4,8 +4,6 @@
 #ifndef BROOD_BROODD_COMMITID_H
 #define BROOD_BROODD_COMMITID_H
 
-#include <stdbool.h>
-
 #define COMMITID_SIZE 65 /* SHA-256 in hexadecimal, and a NUL */
 
 struct launch;

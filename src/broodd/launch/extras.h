@@ -9,7 +9,6 @@
 #define BROOD_LAUNCH_EXTRAS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #define EXTRAS_NODE_SCRIPT "node-preload.cjs"
 #define EXTRAS_BIND_MODULE "brood-bind.so"

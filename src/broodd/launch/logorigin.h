@@ -4,7 +4,6 @@
 #ifndef BROOD_LAUNCH_LOGORIGIN_H
 #define BROOD_LAUNCH_LOGORIGIN_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/conf/conf.h"

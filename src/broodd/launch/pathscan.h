@@ -6,7 +6,6 @@
 #define BROOD_LAUNCH_PATHSCAN_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct path_scan {

@@ -5,7 +5,6 @@
 #define BROOD_LAUNCH_RELEASELINK_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct release;

@@ -8,7 +8,6 @@
 #define BROOD_LAUNCH_SANDBOX_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct err;
 struct landlock_policy;

@@ -9,7 +9,6 @@
 #define BROOD_LAUNCH_SANDBOXFILES_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/linux/landlock.h"
 

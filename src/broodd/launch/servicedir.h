@@ -5,8 +5,6 @@
 #ifndef BROOD_LAUNCH_SERVICEDIR_H
 #define BROOD_LAUNCH_SERVICEDIR_H
 
-#include <stdbool.h>
-
 struct conf_app;
 struct err;
 struct launch;

@@ -13,7 +13,6 @@
 #define BROOD_LAUNCH_SOCKETLINKS_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/bindmatch/match.h"
 

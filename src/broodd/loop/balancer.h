@@ -6,8 +6,6 @@
 #ifndef BROOD_LOOP_BALANCER_H
 #define BROOD_LOOP_BALANCER_H
 
-#include <stdbool.h>
-
 #include "broodd/core/event.h"
 
 struct listener;

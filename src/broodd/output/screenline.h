@@ -6,7 +6,6 @@
 #ifndef BROOD_OUTPUT_SCREENLINE_H
 #define BROOD_OUTPUT_SCREENLINE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct str;

@@ -5,8 +5,6 @@
 #ifndef BROOD_PROBE_PAUSE_H
 #define BROOD_PROBE_PAUSE_H
 
-#include <stdbool.h>
-
 #define PAUSE_MAX_US   (UINT64_C(80) * 1000)
 #define PAUSE_EVERY_US (UINT64_C(1000) * 1000) /* the least time between the pauses of a test */
 

@@ -5,7 +5,6 @@
 #ifndef BROOD_BALANCE_PROGRAM_H
 #define BROOD_BALANCE_PROGRAM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/event.h"

@@ -12,7 +12,6 @@
 #define BROOD_BROODD_HISTORY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct action;
 struct err;

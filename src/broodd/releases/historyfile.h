@@ -8,7 +8,6 @@
 #define BROOD_BROODD_HISTORYFILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct historyfile;
 struct loop;

@@ -4,8 +4,6 @@
 #ifndef BROOD_BROODD_SAVEJOB_H
 #define BROOD_BROODD_SAVEJOB_H
 
-#include <stdbool.h>
-
 struct loop;
 struct str;
 struct tracked;

@@ -10,8 +10,6 @@
 #ifndef BROOD_MASTER_SAVER_H
 #define BROOD_MASTER_SAVER_H
 
-#include <stdbool.h>
-
 #include "broodd/core/event.h"
 
 struct action;

@@ -13,7 +13,7 @@
 #include "broodd/intercept/bindings.h"
 #include "broodd/listener/listener.h"
 
-#define PINNED(type, values) _Static_assert(values, "snapshots store the values of " #type)
+#define PINNED(type, values) static_assert(values, "snapshots store the values of " #type)
 
 PINNED(enum worker_state, WORKER_IDLE == 0 && WORKER_STARTING == 1 && WORKER_PARKED == 2 &&
                               WORKER_READY == 3 && WORKER_STALLED == 4 && WORKER_DRAINING == 5 &&

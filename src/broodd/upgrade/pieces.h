@@ -9,7 +9,6 @@
 #ifndef BROOD_UPGRADE_PIECES_H
 #define BROOD_UPGRADE_PIECES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #define BROOD_MASTER_RECORD_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define RECORD_VERSION  1

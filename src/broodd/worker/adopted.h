@@ -6,7 +6,6 @@
 #define BROOD_PROCESS_ADOPTED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "broodd/core/event.h"
 

@@ -7,7 +7,6 @@
 #define BROOD_PROCESS_APPCOMMAND_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -16,7 +16,6 @@
 #ifndef BROOD_WORKER_BACKPRESSURE_H
 #define BROOD_WORKER_BACKPRESSURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -7,7 +7,6 @@
 #define BROOD_PROCESS_FOREIGN_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct foreign;
 struct loop;

@@ -5,7 +5,6 @@
 #ifndef BROOD_PROCESS_GROUPS_H
 #define BROOD_PROCESS_GROUPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #ifndef BROOD_PROCESS_MARK_H
 #define BROOD_PROCESS_MARK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -6,7 +6,6 @@
 #ifndef BROOD_WORKER_OFFER_H
 #define BROOD_WORKER_OFFER_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 

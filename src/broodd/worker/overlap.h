@@ -15,7 +15,6 @@
 #ifndef BROOD_WORKER_OVERLAP_H
 #define BROOD_WORKER_OVERLAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

@@ -10,7 +10,6 @@
 #define BROOD_WORKER_PORTS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

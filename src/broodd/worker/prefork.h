@@ -4,7 +4,6 @@
 #ifndef BROOD_WORKER_PREFORK_H
 #define BROOD_WORKER_PREFORK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

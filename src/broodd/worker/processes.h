@@ -5,7 +5,6 @@
 #ifndef BROOD_PROCESS_PROCESSES_H
 #define BROOD_PROCESS_PROCESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

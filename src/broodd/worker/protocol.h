@@ -8,7 +8,6 @@
 #define BROOD_PROCESS_PROTOCOL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/proto/frame.h"

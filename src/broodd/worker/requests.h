@@ -4,7 +4,6 @@
 #ifndef BROOD_WORKER_REQUESTS_H
 #define BROOD_WORKER_REQUESTS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct msg;

@@ -7,7 +7,6 @@
 #ifndef BROOD_PROCESS_SHELLCHILD_H
 #define BROOD_PROCESS_SHELLCHILD_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Sends SIGINT to the children of process pid if it is `sh -c COMMAND` without a trap. If is_wrapper,

@@ -6,7 +6,6 @@
 #define BROOD_WORKER_STACKS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "broodd/core/event.h"
 

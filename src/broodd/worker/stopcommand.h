@@ -6,7 +6,6 @@
 #define BROOD_WORKER_STOPCOMMAND_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct launch;

@@ -4,7 +4,6 @@
 #ifndef BROOD_WORKER_TCPFDS_H
 #define BROOD_WORKER_TCPFDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

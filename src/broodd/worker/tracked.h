@@ -8,7 +8,6 @@
 #define BROOD_WORKER_TRACKED_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -287,7 +287,7 @@ carry_out(char *data, const struct cargo *cargo, spawn_hand_over_fn hand_over)
 int
 forkserver_main(spawn_hand_over_fn hand_over)
 {
-	static char data[ORDER_MAX] __attribute__((aligned(16)));
+	alignas(16) static char data[ORDER_MAX];
 	struct cargo cargo;
 	ssize_t n;
 

@@ -6,7 +6,6 @@
 #define BROOD_SYS_LOGFEED_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/log/logrecord.h"

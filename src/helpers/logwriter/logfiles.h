@@ -8,7 +8,6 @@
 #ifndef BROOD_SYS_LOGFILES_H
 #define BROOD_SYS_LOGFILES_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct err;

@@ -11,7 +11,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -319,7 +318,7 @@ take_event(struct watcher *w, const struct inotify_event *e)
 static void
 read_events(struct watcher *w)
 {
-	_Alignas(struct inotify_event) char buf[16384];
+	alignas(struct inotify_event) char buf[16384];
 	ssize_t n = read(w->fd, buf, sizeof(buf));
 
 	for (ssize_t at = 0; at < n;) {

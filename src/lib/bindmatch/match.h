@@ -5,7 +5,6 @@
 #ifndef BROOD_BIND_MATCH_H
 #define BROOD_BIND_MATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

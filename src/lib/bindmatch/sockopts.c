@@ -69,7 +69,7 @@ static const struct option {
     {IPPROTO_TCP, TCP_WINDOW_CLAMP, COPY_IF_SET},
 };
 
-_Static_assert(sizeof(options) / sizeof(*options) == SOCKOPTS_MAX, "each option has a value");
+static_assert(sizeof(options) / sizeof(*options) == SOCKOPTS_MAX, "each option has a value");
 
 static struct sockopt
 read_option(int fd, int level, int name)

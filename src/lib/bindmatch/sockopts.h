@@ -5,7 +5,6 @@
 #ifndef BROOD_BINDMATCH_SOCKOPTS_H
 #define BROOD_BINDMATCH_SOCKOPTS_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #define SOCKOPTS_MAX 48

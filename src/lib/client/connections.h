@@ -6,7 +6,6 @@
 #define BROOD_LIB_CLIENT_CONNECTIONS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct instance;

@@ -10,7 +10,6 @@
 #define BROOD_CLIENT_DIAGNOSIS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct instance;
 struct str;

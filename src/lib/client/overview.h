@@ -5,7 +5,6 @@
 #define BROOD_CLI_OVERVIEW_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct failure;

@@ -6,7 +6,6 @@
 #define BROOD_CLIENT_SILENTPEER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct port_sockets;

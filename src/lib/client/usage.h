@@ -5,7 +5,6 @@
 #define BROOD_CLI_USAGE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

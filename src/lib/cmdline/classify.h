@@ -6,7 +6,6 @@
 #ifndef BROOD_CMDLINE_CLASSIFY_H
 #define BROOD_CMDLINE_CLASSIFY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum program_kind {

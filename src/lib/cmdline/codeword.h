@@ -5,8 +5,6 @@
 #ifndef BROOD_CMDLINE_CODEWORD_H
 #define BROOD_CMDLINE_CODEWORD_H
 
-#include <stdbool.h>
-
 struct code_word {
 	char *text; /* the script, or a program that is no interpreter; NULL if there is neither */
 	bool is_in_path; /* it is a program that is looked up in PATH */

@@ -4,7 +4,6 @@
 #ifndef BROOD_WRAPPER_INSPECT_H
 #define BROOD_WRAPPER_INSPECT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct inspect {

@@ -8,8 +8,6 @@
 #ifndef BROOD_CMDLINE_MENTIONS_H
 #define BROOD_CMDLINE_MENTIONS_H
 
-#include <stdbool.h>
-
 struct mentions_command {
 	char *const *argv; /* not empty */
 	const char *inner; /* the command line that a wrapper such as npm runs, or "" */

@@ -5,8 +5,6 @@
 #ifndef BROOD_CMDLINE_OWNADDRESS_H
 #define BROOD_CMDLINE_OWNADDRESS_H
 
-#include <stdbool.h>
-
 struct known_server;
 
 /* A program that is running, or about to. Both arrays end with NULL, and argv is not empty. */

@@ -4,8 +4,6 @@
 #ifndef BROOD_CMDLINE_RUNTIMES_H
 #define BROOD_CMDLINE_RUNTIMES_H
 
-#include <stdbool.h>
-
 struct known_server;
 
 /* The classification of a launch's command. */

@@ -10,8 +10,6 @@
 #ifndef BROOD_LIB_CONF_CONFLINES_H
 #define BROOD_LIB_CONF_CONFLINES_H
 
-#include <stdbool.h>
-
 #include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 

@@ -6,7 +6,6 @@
 #ifndef BROOD_LIB_CONF_CONFTEXT_H
 #define BROOD_LIB_CONF_CONFTEXT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct conf;

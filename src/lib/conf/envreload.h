@@ -4,8 +4,6 @@
 #ifndef BROOD_CONF_ENVRELOAD_H
 #define BROOD_CONF_ENVRELOAD_H
 
-#include <stdbool.h>
-
 struct conf;
 struct conf_app;
 struct conf_errors;

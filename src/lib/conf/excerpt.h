@@ -4,8 +4,6 @@
 #ifndef BROOD_LIB_CONF_EXCERPT_H
 #define BROOD_LIB_CONF_EXCERPT_H
 
-#include <stdbool.h>
-
 struct str;
 
 struct conf_excerpt {

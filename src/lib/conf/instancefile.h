@@ -6,8 +6,6 @@
 #ifndef BROOD_LIB_CONF_INSTANCEFILE_H
 #define BROOD_LIB_CONF_INSTANCEFILE_H
 
-#include <stdbool.h>
-
 #include "lib/util/words.h"
 
 struct err;

@@ -12,7 +12,6 @@
 #define BROOD_LIB_CONF_LOGPATH_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "lib/linux/safepath.h"
 

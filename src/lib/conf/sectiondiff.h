@@ -4,8 +4,6 @@
 #ifndef BROOD_CONF_SECTIONDIFF_H
 #define BROOD_CONF_SECTIONDIFF_H
 
-#include <stdbool.h>
-
 #include "lib/util/words.h"
 
 struct conf;

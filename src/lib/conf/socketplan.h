@@ -11,8 +11,6 @@
 #ifndef BROOD_CONF_SOCKETPLAN_H
 #define BROOD_CONF_SOCKETPLAN_H
 
-#include <stdbool.h>
-
 #include "lib/conf/conf.h"
 
 /* How the sockets of a TCP address are shared among workers. */

@@ -9,7 +9,6 @@
 #ifndef BROOD_BASE_CRON_H
 #define BROOD_BASE_CRON_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct err;

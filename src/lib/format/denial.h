@@ -5,7 +5,6 @@
 #ifndef BROOD_LIB_FORMAT_DENIAL_H
 #define BROOD_LIB_FORMAT_DENIAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct denial {

@@ -13,7 +13,6 @@
 #ifndef BROOD_BASE_DOTENV_H
 #define BROOD_BASE_DOTENV_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"

@@ -5,7 +5,6 @@
 #ifndef BROOD_BASE_FILEKIND_H
 #define BROOD_BASE_FILEKIND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum file_is {

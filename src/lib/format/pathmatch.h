@@ -11,8 +11,6 @@
 #ifndef BROOD_BASE_PATHMATCH_H
 #define BROOD_BASE_PATHMATCH_H
 
-#include <stdbool.h>
-
 /* Returns true if the patterns mean the file at path, which is relative to the top directory. Patterns
  * that only exclude files mean `auto` without these. patterns ends with NULL. */
 bool pathmatch_file(char *const *patterns, const char *path);

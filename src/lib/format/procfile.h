@@ -7,8 +7,6 @@
 #ifndef BROOD_LIB_FORMAT_PROCFILE_H
 #define BROOD_LIB_FORMAT_PROCFILE_H
 
-#include <stdbool.h>
-
 #define PROCFILE_PORT_FIRST 5000 /* as in foreman */
 #define PROCFILE_PORT_STEP  100 /* from one line to the next */
 

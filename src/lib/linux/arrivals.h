@@ -6,8 +6,6 @@
 #ifndef BROOD_LINUX_ARRIVALS_H
 #define BROOD_LINUX_ARRIVALS_H
 
-#include <stdbool.h>
-
 /* All descriptors are close-on-exec, and -1 while closed. */
 struct arrivals {
 	int sockets, ready, edges;

@@ -8,7 +8,6 @@
 #ifndef BROOD_LIB_LINUX_CONFINE_H
 #define BROOD_LIB_LINUX_CONFINE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct cred_user;

@@ -3,7 +3,6 @@
  */
 #include "lib/linux/cpuwait.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -7,8 +7,6 @@
 #ifndef BROOD_LINUX_ELFCACHE_H
 #define BROOD_LINUX_ELFCACHE_H
 
-#include <stdbool.h>
-
 struct elf;
 
 /* Same as elf_read(). */

@@ -5,7 +5,6 @@
 #ifndef BROOD_SYS_EVENTLOOP_H
 #define BROOD_SYS_EVENTLOOP_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Returns 1 if process pid has the socket with that inode in an epoll set, or its main thread waits for it

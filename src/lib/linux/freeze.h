@@ -8,7 +8,6 @@
 #ifndef BROOD_SYS_FREEZE_H
 #define BROOD_SYS_FREEZE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -8,7 +8,6 @@
 #ifndef BROOD_LIB_LINUX_LANDLOCK_H
 #define BROOD_LIB_LINUX_LANDLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef BROOD_SYS_PIDFD_H
 #define BROOD_SYS_PIDFD_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Returns a descriptor (close-on-exec) of a process that the caller has not reaped, or a negative errno. */

@@ -9,7 +9,6 @@
 #ifndef BROOD_SYS_PROGSOCK_H
 #define BROOD_SYS_PROGSOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 #include <sys/types.h>

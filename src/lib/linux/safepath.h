@@ -20,7 +20,6 @@
 #ifndef BROOD_LIB_LINUX_SAFEPATH_H
 #define BROOD_LIB_LINUX_SAFEPATH_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct cred_user;

@@ -5,7 +5,6 @@
 #ifndef BROOD_LOG_BACKTRACE_H
 #define BROOD_LOG_BACKTRACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum backtrace_line {

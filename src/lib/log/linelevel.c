@@ -3,7 +3,6 @@
  */
 #include "lib/log/linelevel.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

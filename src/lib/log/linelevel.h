@@ -4,7 +4,6 @@
 #ifndef BROOD_BASE_LINELEVEL_H
 #define BROOD_BASE_LINELEVEL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/log/backtrace.h"

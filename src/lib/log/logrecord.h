@@ -10,7 +10,6 @@
 #ifndef BROOD_BASE_LOGRECORD_H
 #define BROOD_BASE_LOGRECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

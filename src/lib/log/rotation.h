@@ -5,7 +5,6 @@
 #ifndef BROOD_BASE_ROTATION_H
 #define BROOD_BASE_ROTATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <time.h>

@@ -4,7 +4,6 @@
 #include "lib/proto/fields.h"
 
 #include <limits.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/util/mem.h"

@@ -6,7 +6,6 @@
 #define BROOD_PROTO_HISTOGRAMJSON_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 struct histogram;
 

@@ -3,7 +3,6 @@
  */
 #include "lib/proto/historytext.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/proto/frame.h"

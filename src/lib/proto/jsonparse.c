@@ -5,7 +5,7 @@
 
 #include <setjmp.h>
 
-static _Thread_local jmp_buf *current_parse;
+static thread_local jmp_buf *current_parse;
 static json_malloc_t wrapped_malloc;
 
 static void *

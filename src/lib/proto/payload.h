@@ -9,7 +9,6 @@
 #define BROOD_PROTO_PAYLOAD_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct str;

@@ -7,7 +7,6 @@
 #define BROOD_LIB_PROTO_THREADDUMP_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define THREADDUMP_FRAMES_MAX 48 /* of a thread; the outer ones are dropped */

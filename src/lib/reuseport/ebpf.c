@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <linux/bpf.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -132,7 +131,7 @@ translate_one(struct translation *t, const struct sock_filter *in, unsigned next
 			put(t, BPF_JMP | BPF_CALL, 0, 0, BPF_FUNC_get_smp_processor_id);
 			return true;
 		}
-		/* fallthrough */
+		[[fallthrough]];
 	case BPF_LD | BPF_H | BPF_ABS:
 	case BPF_LD | BPF_B | BPF_ABS:
 	case BPF_ALU | BPF_ADD | BPF_K:
@@ -172,7 +171,7 @@ translate_one(struct translation *t, const struct sock_filter *in, unsigned next
 		return true;
 	case BPF_RET | BPF_K:
 		put(t, BPF_ALU | BPF_MOV | BPF_K, BPF_REG_0, 0, in->k);
-		/* fallthrough */
+		[[fallthrough]];
 	case BPF_RET | BPF_A:
 		put(t, BPF_JMP | BPF_EXIT, 0, 0, 0);
 		return true;

@@ -13,7 +13,6 @@
 #define BROOD_SYS_EBPF_H
 
 #include <linux/filter.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Attaches the classic program of len instructions to the SO_REUSEPORT group of fd, with a counter in the place of its

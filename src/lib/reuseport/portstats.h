@@ -5,7 +5,6 @@
 #ifndef BROOD_LIB_REUSEPORT_PORTSTATS_H
 #define BROOD_LIB_REUSEPORT_PORTSTATS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

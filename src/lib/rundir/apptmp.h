@@ -5,7 +5,6 @@
 #ifndef BROOD_LIB_RUNDIR_APPTMP_H
 #define BROOD_LIB_RUNDIR_APPTMP_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct str;

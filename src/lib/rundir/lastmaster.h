@@ -8,8 +8,6 @@
 #ifndef BROOD_SYS_LASTMASTER_H
 #define BROOD_SYS_LASTMASTER_H
 
-#include <stdbool.h>
-
 #define LASTMASTER_WAIT_MS 5000
 
 /* Returns true if the master of the instance `name` in the run directory `dir` is dying, or is dead while

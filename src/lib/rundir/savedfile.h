@@ -13,8 +13,6 @@
 #ifndef BROOD_LIB_RUNDIR_SAVEDFILE_H
 #define BROOD_LIB_RUNDIR_SAVEDFILE_H
 
-#include <stdbool.h>
-
 struct err;
 struct str;
 

@@ -5,7 +5,6 @@
 #ifndef BROOD_SYS_CGROUP_H
 #define BROOD_SYS_CGROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

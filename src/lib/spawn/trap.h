@@ -11,7 +11,6 @@
 #ifndef BROOD_SYS_TRAP_H
 #define BROOD_SYS_TRAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 #include <sys/types.h>

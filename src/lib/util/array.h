@@ -24,8 +24,7 @@
 /* NOLINTEND(bugprone-sizeof-expression) */
 
 /* The functions behind the macros. array is the address of the pointer. */
-int array_resize(void *array, size_t n, size_t item_size) __attribute__((warn_unused_result));
-int array_reserve(void *array, size_t *cap, size_t n, size_t max, size_t item_size)
-    __attribute__((warn_unused_result));
+[[nodiscard]] int array_resize(void *array, size_t n, size_t item_size);
+[[nodiscard]] int array_reserve(void *array, size_t *cap, size_t n, size_t max, size_t item_size);
 
 #endif

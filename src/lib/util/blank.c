@@ -3,7 +3,6 @@
  */
 #include "lib/util/blank.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 /* No-break space, figure space, narrow no-break space, zero width space, ideographic space, byte order

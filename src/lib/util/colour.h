@@ -6,7 +6,6 @@
 #ifndef BROOD_BASE_COLOUR_H
 #define BROOD_BASE_COLOUR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct str;

@@ -9,7 +9,6 @@
 #ifndef BROOD_LIB_UTIL_LINEITER_H
 #define BROOD_LIB_UTIL_LINEITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* For a file with a NUL byte, as every file in UTF-16 or UTF-32 has. */

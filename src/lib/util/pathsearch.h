@@ -6,7 +6,6 @@
 #define BROOD_LIB_UTIL_PATHSEARCH_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Set the first three members, and leave the rest zero. */

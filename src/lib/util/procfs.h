@@ -5,7 +5,6 @@
 #ifndef BROOD_LIB_UTIL_PROCFS_H
 #define BROOD_LIB_UTIL_PROCFS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -21,7 +20,7 @@
 struct procfs {
 	int fd; /* -1 when closed */
 	size_t at, len; /* the unread part of buf */
-	_Alignas(uint64_t) char buf[4096];
+	alignas(uint64_t) char buf[4096];
 };
 
 /* Opens /proc/PID/name. Returns 0 or an error; f then behaves as if it were empty. With

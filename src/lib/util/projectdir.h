@@ -4,7 +4,6 @@
 #ifndef BROOD_BASE_PROJECTDIR_H
 #define BROOD_BASE_PROJECTDIR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* brood builds the releases of the git clone DIR in DIR.brood, which has a link back to the clone. */

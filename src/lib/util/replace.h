@@ -4,7 +4,6 @@
 #ifndef BROOD_LIB_UTIL_REPLACE_H
 #define BROOD_LIB_UTIL_REPLACE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Writes text to PATH.PID and renames that to path, so a reader sees the old file or the new one. With

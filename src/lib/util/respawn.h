@@ -5,7 +5,6 @@
 #ifndef BROOD_UTIL_RESPAWN_H
 #define BROOD_UTIL_RESPAWN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define RESPAWN_STABLE_US UINT64_C(1000000) /* a helper that lived this long was not failing */

@@ -8,7 +8,6 @@
 #ifndef BROOD_BASE_SECRET_H
 #define BROOD_BASE_SECRET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct str;

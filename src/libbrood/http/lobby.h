@@ -5,8 +5,6 @@
 #ifndef BROOD_HTTP_LOBBY_H
 #define BROOD_HTTP_LOBBY_H
 
-#include <stdbool.h>
-
 #include <uv.h>
 
 struct brood_http;

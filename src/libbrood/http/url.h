@@ -4,7 +4,6 @@
 #ifndef BROOD_HTTP_URL_H
 #define BROOD_HTTP_URL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define URL_HOST_MAX 255

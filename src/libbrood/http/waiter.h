@@ -5,8 +5,6 @@
 #ifndef BROOD_HTTP_WAITER_H
 #define BROOD_HTTP_WAITER_H
 
-#include <stdbool.h>
-
 #include "brood.h"
 
 struct waiter {

@@ -20,6 +20,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <utlist.h>
 
@@ -273,7 +274,7 @@ unlock_all(struct chan_wait *w)
 static __attribute__((noinline)) size_t
 random_below(size_t n)
 {
-	static _Thread_local uint64_t seed;
+	static thread_local uint64_t seed;
 
 	seed = seed * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
 	return (size_t)(seed >> 33) % n;
@@ -650,7 +651,7 @@ chan_add_to_counter(struct brood_chan *ch, int delta)
 	bool is_valid;
 
 	lock_channel(ch);
-	is_valid = !__builtin_add_overflow(ch->counter, delta, &sum) && sum >= 0;
+	is_valid = !ckd_add(&sum, ch->counter, delta) && sum >= 0;
 	if (is_valid) {
 		ch->counter = sum;
 		ch->is_closed = false;

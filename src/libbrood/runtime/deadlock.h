@@ -9,8 +9,6 @@
 #ifndef BROOD_RUNTIME_DEADLOCK_H
 #define BROOD_RUNTIME_DEADLOCK_H
 
-#include <stdbool.h>
-
 #include "brood.h"
 
 #define DEADLOCK_TEXT "deadlock: all tasks are waiting, and nothing can wake them"

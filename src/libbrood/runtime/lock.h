@@ -8,7 +8,6 @@
 #define BROOD_RUNTIME_LOCK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "runtime/sanitizer.h"

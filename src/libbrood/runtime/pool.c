@@ -63,7 +63,7 @@ static struct {
 
 static uv_once_t once = UV_ONCE_INIT;
 static atomic_bool is_open;
-static _Thread_local bool is_in_pool;
+static thread_local bool is_in_pool;
 
 /* --- made, and made again in a child process ------------------------------------------------- */
 

@@ -10,7 +10,6 @@
 #ifndef BROOD_RUNTIME_POOL_H
 #define BROOD_RUNTIME_POOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A piece of work, in memory of the caller. All but run is the pool's. */

@@ -9,8 +9,6 @@
 #ifndef BROOD_RUNTIME_RUNQUEUE_H
 #define BROOD_RUNTIME_RUNQUEUE_H
 
-#include <stdbool.h>
-
 struct brood_task;
 
 enum runqueue_slot {

@@ -7,7 +7,6 @@
 #ifndef BROOD_RUNTIME_SANITIZER_H
 #define BROOD_RUNTIME_SANITIZER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define SANITIZER_SYMBOL(name) __asm__(#name) __attribute__((weak, visibility("default")))

@@ -13,7 +13,6 @@
 #ifndef BROOD_RUNTIME_SCHED_H
 #define BROOD_RUNTIME_SCHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -23,9 +22,9 @@
 /* Every call of the library reads thread-local variables, and in a shared library the default model makes
  * each read a call of __tls_get_addr(). Only glibc can dlopen() a library that uses the faster one. */
 #ifdef __GLIBC__
-#define FAST_THREAD_LOCAL _Thread_local __attribute__((tls_model("initial-exec")))
+#define FAST_THREAD_LOCAL thread_local __attribute__((tls_model("initial-exec")))
 #else
-#define FAST_THREAD_LOCAL _Thread_local
+#define FAST_THREAD_LOCAL thread_local
 #endif
 
 struct parker;

@@ -96,7 +96,7 @@ $(walk_addresses)"
 @test "an Asio server serves and reloads under load, in a container too" {
 	plain_build_only
 	need c++
-	c++ -std=c++17 -pthread -o server "$TESTS_DIR/system/programs/asio_server.cc"
+	c++ -std=c++23 -pthread -o server "$TESTS_DIR/system/programs/asio_server.cc"
 	WORKERS=2 app_conf "$T/server $PORT"
 	lives_well
 	confine_masters container

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_DEPLOYORDER_H
 #define BROOD_CORE_DEPLOYORDER_H
 
-#include <stdbool.h>
-
 #include "broodd/core/model/cluster.h"
 
 /* Loops over the apps `a` that have a step in the running deploy. */

@@ -15,8 +15,6 @@
 #ifndef BROOD_CORE_HEADROOM_H
 #define BROOD_CORE_HEADROOM_H
 
-#include <stdbool.h>
-
 struct app;
 struct event;
 struct worker;

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_ROLLOUT_H
 #define BROOD_CORE_ROLLOUT_H
 
-#include <stdbool.h>
-
 struct app;
 struct event;
 struct generation;

@@ -12,8 +12,6 @@
 #ifndef BROOD_CORE_SERVERLOSS_H
 #define BROOD_CORE_SERVERLOSS_H
 
-#include <stdbool.h>
-
 #include "broodd/core/action.h"
 
 struct app;

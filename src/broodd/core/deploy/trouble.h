@@ -18,7 +18,6 @@
 #ifndef BROOD_CORE_TROUBLE_H
 #define BROOD_CORE_TROUBLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/action.h"

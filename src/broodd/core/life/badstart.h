@@ -5,8 +5,6 @@
 #ifndef BROOD_CORE_BADSTART_H
 #define BROOD_CORE_BADSTART_H
 
-#include <stdbool.h>
-
 struct event;
 struct worker;
 

@@ -11,8 +11,6 @@
 #ifndef BROOD_CORE_EVIDENCE_H
 #define BROOD_CORE_EVIDENCE_H
 
-#include <stdbool.h>
-
 #include "broodd/core/event.h"
 
 struct generation;

@@ -4,7 +4,6 @@
 #ifndef BROOD_CORE_LEAVE_H
 #define BROOD_CORE_LEAVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/event.h"

@@ -8,8 +8,6 @@
 #ifndef BROOD_CORE_OWNPORT_H
 #define BROOD_CORE_OWNPORT_H
 
-#include <stdbool.h>
-
 struct worker;
 
 /* Returns true if only a sample can show whether the worker listens. */

@@ -14,7 +14,6 @@
 #ifndef BROOD_CORE_REQUIREMENT_H
 #define BROOD_CORE_REQUIREMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct conf_app;

@@ -13,7 +13,6 @@
 #ifndef BROOD_CORE_SETTLE_H
 #define BROOD_CORE_SETTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct event;

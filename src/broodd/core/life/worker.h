@@ -19,7 +19,6 @@
 #ifndef BROOD_CORE_WORKER_H
 #define BROOD_CORE_WORKER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/event.h"

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_ACTIONLIST_H
 #define BROOD_CORE_ACTIONLIST_H
 
-#include <stdbool.h>
-
 #include "broodd/core/action.h"
 
 struct app;

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_ADDRESSES_H
 #define BROOD_CORE_ADDRESSES_H
 
-#include <stdbool.h>
-
 #define ADDRESSES_MAX 4 /* more are not remembered */
 
 /* Addresses in the form of EVENT_LISTENS, truncated if they are too long. */

@@ -19,7 +19,6 @@
 #ifndef BROOD_CORE_BACKOFF_H
 #define BROOD_CORE_BACKOFF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/core.h"

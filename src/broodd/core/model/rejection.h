@@ -9,7 +9,6 @@
 #ifndef BROOD_CORE_REJECTION_H
 #define BROOD_CORE_REJECTION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define REJECTED_MAX 4 /* per list */

@@ -4,7 +4,6 @@
 #ifndef BROOD_CORE_SLOTSTATE_H
 #define BROOD_CORE_SLOTSTATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

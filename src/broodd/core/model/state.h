@@ -5,8 +5,6 @@
 #ifndef BROOD_CORE_STATE_H
 #define BROOD_CORE_STATE_H
 
-#include <stdbool.h>
-
 /* The state of a worker. */
 enum worker_state {
 	WORKER_IDLE, /* it has not been forked yet */

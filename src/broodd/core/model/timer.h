@@ -5,7 +5,6 @@
 #ifndef BROOD_CORE_TIMER_H
 #define BROOD_CORE_TIMER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

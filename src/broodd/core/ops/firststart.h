@@ -6,8 +6,6 @@
 #ifndef BROOD_CORE_FIRSTSTART_H
 #define BROOD_CORE_FIRSTSTART_H
 
-#include <stdbool.h>
-
 struct app;
 struct core;
 struct op;

@@ -15,7 +15,6 @@
 #ifndef BROOD_CORE_MIGRATION_H
 #define BROOD_CORE_MIGRATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct app;

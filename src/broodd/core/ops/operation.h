@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_OPERATION_H
 #define BROOD_CORE_OPERATION_H
 
-#include <stdbool.h>
-
 #include "broodd/core/action.h"
 
 struct app;

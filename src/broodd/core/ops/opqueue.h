@@ -7,8 +7,6 @@
 #ifndef BROOD_CORE_OPQUEUE_H
 #define BROOD_CORE_OPQUEUE_H
 
-#include <stdbool.h>
-
 #include "broodd/core/model/cluster.h"
 
 /* The arguments of an operation; each kind reads only those that it needs. */

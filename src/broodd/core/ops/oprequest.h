@@ -4,7 +4,6 @@
 #ifndef BROOD_CORE_OPREQUEST_H
 #define BROOD_CORE_OPREQUEST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "broodd/core/action.h"

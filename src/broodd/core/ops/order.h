@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_ORDER_H
 #define BROOD_CORE_ORDER_H
 
-#include <stdbool.h>
-
 struct app;
 struct core;
 struct generation;

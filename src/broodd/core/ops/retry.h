@@ -11,8 +11,6 @@
 #ifndef BROOD_CORE_RETRY_H
 #define BROOD_CORE_RETRY_H
 
-#include <stdbool.h>
-
 struct app;
 struct op;
 struct slot;

@@ -9,7 +9,6 @@
 #ifndef BROOD_CORE_UNMIGRATED_H
 #define BROOD_CORE_UNMIGRATED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct app;

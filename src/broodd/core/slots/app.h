@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_APP_H
 #define BROOD_CORE_APP_H
 
-#include <stdbool.h>
-
 #include "broodd/core/model/cluster.h"
 
 /* Returns a stopped app without slots, or NULL if out of memory. Its first operation

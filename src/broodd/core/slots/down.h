@@ -5,8 +5,6 @@
 #ifndef BROOD_CORE_DOWN_H
 #define BROOD_CORE_DOWN_H
 
-#include <stdbool.h>
-
 struct app;
 
 enum down {

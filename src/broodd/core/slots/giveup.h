@@ -12,8 +12,6 @@
 #ifndef BROOD_CORE_GIVEUP_H
 #define BROOD_CORE_GIVEUP_H
 
-#include <stdbool.h>
-
 struct death;
 struct slot;
 

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_HEAPDUMP_H
 #define BROOD_CORE_HEAPDUMP_H
 
-#include <stdbool.h>
-
 struct worker;
 
 #define HEAPDUMP_REASON "drained for a heap snapshot"

@@ -8,8 +8,6 @@
 #ifndef BROOD_CORE_JOBMEMORY_H
 #define BROOD_CORE_JOBMEMORY_H
 
-#include <stdbool.h>
-
 /* Stands for the address in EVENT_LISTENS if the worker has only called bind(), and may never listen. */
 #define ADDRESS_ONLY_BOUND "an address that is only bound"
 

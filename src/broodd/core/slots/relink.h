@@ -9,8 +9,6 @@
 #ifndef BROOD_CORE_RELINK_H
 #define BROOD_CORE_RELINK_H
 
-#include <stdbool.h>
-
 struct app;
 struct core_target;
 struct death;

@@ -5,8 +5,6 @@
 #ifndef BROOD_CORE_RESTART_H
 #define BROOD_CORE_RESTART_H
 
-#include <stdbool.h>
-
 struct conf_app;
 struct death;
 struct slot;

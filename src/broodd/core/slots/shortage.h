@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_SHORTAGE_H
 #define BROOD_CORE_SHORTAGE_H
 
-#include <stdbool.h>
-
 struct app;
 struct slot;
 struct worker;

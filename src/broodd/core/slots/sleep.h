@@ -8,7 +8,6 @@
 #ifndef BROOD_CORE_SLEEP_H
 #define BROOD_CORE_SLEEP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct app;

@@ -16,7 +16,6 @@
 #ifndef BROOD_CORE_SLOT_H
 #define BROOD_CORE_SLOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "broodd/core/model/state.h"

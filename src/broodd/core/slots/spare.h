@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_SPARE_H
 #define BROOD_CORE_SPARE_H
 
-#include <stdbool.h>
-
 #include "broodd/core/model/state.h"
 
 struct app;

@@ -4,7 +4,6 @@
 #ifndef BROOD_CORE_RESUME_H
 #define BROOD_CORE_RESUME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct core;

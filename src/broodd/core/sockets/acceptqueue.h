@@ -7,7 +7,6 @@
 #ifndef BROOD_CORE_ACCEPTQUEUE_H
 #define BROOD_CORE_ACCEPTQUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct app;

@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_PAIR_H
 #define BROOD_CORE_PAIR_H
 
-#include <stdbool.h>
-
 struct app;
 struct generation;
 struct slot;

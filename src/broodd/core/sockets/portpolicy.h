@@ -9,7 +9,6 @@
 #ifndef BROOD_CORE_PORTPOLICY_H
 #define BROOD_CORE_PORTPOLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct app;

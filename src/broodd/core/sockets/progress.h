@@ -12,7 +12,6 @@
 #ifndef BROOD_CORE_PROGRESS_H
 #define BROOD_CORE_PROGRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

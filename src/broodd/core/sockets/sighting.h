@@ -9,8 +9,6 @@
 #ifndef BROOD_CORE_SIGHTING_H
 #define BROOD_CORE_SIGHTING_H
 
-#include <stdbool.h>
-
 struct event;
 struct worker;
 

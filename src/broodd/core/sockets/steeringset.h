@@ -4,8 +4,6 @@
 #ifndef BROOD_CORE_STEERINGSET_H
 #define BROOD_CORE_STEERINGSET_H
 
-#include <stdbool.h>
-
 struct app;
 struct worker;
 
