@@ -2,8 +2,8 @@
 # its array "stages", and ends with: run_stages "$@"
 set -e -u -o pipefail
 export CI=true
-# What apt installed goes first: the python3 of a version manager takes ten times as long to start.
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+# The system's directories go first: the python3 of a version manager takes ten times as long to start.
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
 export CONFIG_SHELL=/bin/sh # as in contrib/quickstart: libtool is slow in bash
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export GOCACHE=$PWD/build/go

@@ -41,6 +41,13 @@ suite_skips() {
 	[ ! -e apt-calls ]
 }
 
+@test "an old Node.js is refused before anything is installed" {
+	stub node 'echo v24.1.0'
+	run -1 tree/contrib/quickstart check
+	[[ $output == *"Node.js 26"*v24.1.0* ]]
+	[ ! -e apt-calls ]
+}
+
 @test "it works when it is given to sh, and says so if bash is missing" {
 	local shell
 
@@ -59,7 +66,7 @@ suite_skips() {
 	local tool command
 
 	rm bin/apt-get
-	for tool in dirname grep ln mkdir nproc realpath sleep tail uname; do
+	for tool in dirname grep ln mkdir node nproc realpath sleep tail uname; do
 		ln -s "$(command -v $tool)" bin/
 	done
 	stub rpm '[ "$3" != findutils ] || command -v find'
