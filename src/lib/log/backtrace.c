@@ -101,9 +101,13 @@ find_exception_class(const char *line)
 	const char *first = strchr(line, 'E');
 
 	for (size_t i = 0; first && i < sizeof(suffixes) / sizeof(*suffixes); i++) {
-		for (const char *at = first; (at = strstr(at, suffixes[i])); at++) {
-			const char *name = at, *rest = at + strlen(suffixes[i]);
+		/* strstr() would take longer to prepare than this does to finish. */
+		for (const char *at = first; at; at = strchr(at + 1, 'E')) {
+			const char *name = at, *rest;
 
+			if (at[1] != suffixes[i][1] || !word_begins(at, suffixes[i]))
+				continue;
+			rest = at + strlen(suffixes[i]);
 			while (name > line && strchr(NAME_CHARS, name[-1]))
 				name--;
 			if (name > line && name[-1] == '/')
