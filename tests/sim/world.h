@@ -391,7 +391,7 @@ struct sim {
 const char *wrong(struct sim *s, const char *what);
 
 /* Writes a line with the virtual time to the log, if there is one. */
-void say(struct sim *s, const char *fmt, ...);
+void say(struct sim *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* Returns a random number from 0 to n - 1. */
 uint32_t rnd(struct sim *s, uint32_t n);
