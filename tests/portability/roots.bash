@@ -63,8 +63,22 @@ in_root() {
 		mount -t proc proc "$1/proc"
 		mount -t sysfs sysfs "$1/sys"
 		mount -t devpts -o ptmxmode=666 devpts "$1/dev/pts"
-		exec chroot "$@"' sh "$1" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 \
-		CI="${CI:-}" http_proxy="${http_proxy:-}" "${@:2}"
+		exec chroot "$@"' sh "$1" env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+		HOME=/root LC_ALL=C.UTF-8 CI="${CI:-}" http_proxy="${http_proxy:-}" "${@:2}"
+}
+
+# install_in ROOT PACKAGE...
+install_in() {
+	in_root "$1" sh -ec 'apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$@"' \
+		sh "${@:2}" > /dev/null
+}
+
+# add_node ROOT: copies the node of this machine, because Debian's is too old for the tests. The builds of nodejs.org
+# need only these two libraries.
+add_node() {
+	install_in "$1" libatomic1 libstdc++6
+	install "$(node -p process.execPath)" "$1/usr/local/bin/node"
+	in_root "$1" node --version > /dev/null || die "the node in PATH does not run in $1; use a build from nodejs.org"
 }
 
 # contain ROOT [OPTION...] [COMMAND...]: runs a system or a program in a container of systemd-nspawn that has no

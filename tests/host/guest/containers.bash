@@ -17,13 +17,15 @@ write_app() {
 }
 
 engine_builds() {
-	"$1" import --change 'CMD ["bash"]' debian.tar docker.io/library/debian:12
-	"$1" tag debian:12 docker.io/library/debian:12-slim
+	"$1" import --change 'CMD ["bash"]' debian.tar docker.io/library/debian:13-slim
+	"$1" tag debian:13-slim docker.io/library/gcc:16-trixie
+	"$1" tag debian:13-slim docker.io/library/node:26-trixie-slim
 	mkdir -p /brood/contrib /brood/build/packages
 	cp -r files/container /brood/contrib/
 	cp files/brood.deb /brood/build/packages/brood_0.deb
 	printf '#!/bin/sh\n' | install /dev/stdin /brood/contrib/quickstart
 	(cd /brood && "$1" build -t brood -f contrib/container/Containerfile .)
+	(cd /brood && readme_says 'podman build -t brood-node' | sed "s/^podman/$1/" | sh -e)
 	write_app /app 'from the image'
 	readme_says 'FROM brood' > /app/Containerfile
 	"$1" build -t web -f /app/Containerfile /app
