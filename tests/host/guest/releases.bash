@@ -49,8 +49,11 @@ served_release_is_back() {
 	brood -i shop status --json | json_holds --arg release $shop/releases/3 '.apps[0].rejected_release == $release'
 }
 
+# While the link leads to the refused release, there is nothing to undo.
 rolls_back_after_reboot() {
 	cd $shop || return
+	fails brood rollback
+	ln -sfn releases/2 current
 	brood rollback
 	shop_runs 1
 	brood -i shop delete
@@ -77,6 +80,7 @@ unit_rolls_back_after_reboot() {
 	serves 8085
 	retry systemctl is-active broodd@store
 	unit_runs 2
+	ln -sfn releases/2 $shop/current
 	brood -i store rollback
 	unit_runs 1
 	systemctl disable --now broodd@store
