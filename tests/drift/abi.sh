@@ -4,13 +4,13 @@
 # released; after a change that is meant, with the version in src/local.mk gone up as libtool's
 # manual says:
 #
-#	CLANG=clang sh tests/drift/abi.sh src/libbrood/brood.h > tests/drift/libbrood.abi
+#	CLANG=clang-22 sh tests/drift/abi.sh src/libbrood/brood.h > tests/drift/libbrood.abi
 set -eu
 
-# One declaration a line.
-"$CLANG" -E -P "$1" | tr '\n\t' '  ' | tr -s ' ' | tr ';' '\n' |
+# The header is read as C11, the oldest standard that it supports. One declaration a line.
+"$CLANG" -std=gnu11 -E -P "$1" | tr '\n\t' '  ' | tr -s ' ' | tr ';' '\n' |
 	grep -o '[A-Za-z_][A-Za-z_0-9 ]*[ *]brood_[a-z0-9_]*(.*)' | sed 's/^ *//' | LC_ALL=C sort
 # Offsets and sizes, in bytes.
-"$CLANG" -target x86_64-linux-gnu -fsyntax-only -x c -Xclang -fdump-record-layouts-complete "$1" |
+"$CLANG" -std=gnu11 -target x86_64-linux-gnu -fsyntax-only -x c -Xclang -fdump-record-layouts-complete "$1" |
 	awk '/Dumping AST Record Layout/ {getline; ours = /struct brood_/} ours && NF' |
 	sed 's/ *$//'
