@@ -114,6 +114,7 @@ ask_for_all_threads(const struct inspection *in, struct str *out)
 	(void)snprintf(path, sizeof(path), "%s/threads", directory);
 	(void)snprintf(command, sizeof(command), "Thread.dump_to_file -format=plain /%s", path);
 	ask_jvm(in, "jcmd", command, out);
+	/* cppcheck-suppress leakNoVarFunctionCall ; read_all() closes it */
 	read_all(in, open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC), out);
 	(void)unlink(path);
 	(void)rmdir(directory);

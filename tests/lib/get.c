@@ -95,9 +95,13 @@ read_answer(int fd)
 	ssize_t n;
 
 	for (;;) {
-		answer = realloc(answer, len + 65537);
-		if (!answer)
-			return fail(27, "out of memory");
+		char *grown = realloc(answer, len + 65537);
+
+		if (!grown) {
+			code = fail(27, "out of memory");
+			break;
+		}
+		answer = grown;
 		if (!wait_for(fd, POLLIN)) {
 			code = fail(28, "no answer in time");
 			break;

@@ -37,7 +37,8 @@ static char last[64]; /* the text of the last wanted line */
 static void
 run(const char *command)
 {
-	ck_assert_int_eq(system(command), 0); /* NOLINT(cert-env33-c): in a test's own directory */
+	/* NOLINTNEXTLINE(bugprone-command-processor): in a test's own directory */
+	ck_assert_int_eq(system(command), 0);
 }
 
 static void
@@ -534,6 +535,7 @@ START_TEST(bare_lines_end_where_the_masters_begin)
 		const char *instance;
 		char text[32];
 
+		ck_assert_ptr_nonnull(f);
 		for (unsigned i = 0; i < end + newer; i++) {
 			numbers[i] = seed_draw(kinds);
 			(void)fprintf(f, "\033[31m%u\033[0m\n", numbers[i]);

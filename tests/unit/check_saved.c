@@ -39,7 +39,8 @@ teardown(void)
 	saved_list_done(&list);
 	failure_done(&failure);
 	(void)snprintf(command, sizeof(command), "rm -rf %s", state);
-	ck_assert_int_eq(system(command), 0); /* NOLINT(cert-env33-c): a test's own directory */
+	/* NOLINTNEXTLINE(bugprone-command-processor): a test's own directory */
+	ck_assert_int_eq(system(command), 0);
 }
 
 static const struct saved *

@@ -568,6 +568,7 @@ capture_stderr(void)
 {
 	FILE *f = tmpfile();
 
+	ck_assert_ptr_nonnull(f);
 	ck_assert_int_eq(dup2(fileno(f), STDERR_FILENO), STDERR_FILENO);
 	return f;
 }

@@ -47,7 +47,7 @@ expect(struct table *tb, const char *wanted)
 	(void)fflush(stdout);
 	ck_assert_int_ge(dup2(before, STDOUT_FILENO), 0);
 	(void)close(before);
-	rewind(f);
+	ck_assert_int_eq(fseek(f, 0, SEEK_SET), 0);
 	len = fread(text, 1, sizeof(text) - 1, f);
 	text[len] = '\0';
 	(void)fclose(f);

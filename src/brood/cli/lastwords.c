@@ -91,7 +91,9 @@ lastwords_add(
 	for (const char *p = words; (p = strchr(p, '\n')); p++)
 		len++;
 	lines = calloc(len, sizeof(*lines));
-	for (len = 0; lines && *words; words += n + (words[n] == '\n')) {
+	if (!lines)
+		return;
+	for (len = 0; *words; words += n + (words[n] == '\n')) {
 		n = strcspn(words, "\n");
 		if (n == 0 && rows_max > 0)
 			continue;

@@ -232,7 +232,7 @@ int
 built_differs(const struct built *b, struct failure *f)
 {
 	const struct catalog_entry *live = catalog_find(&b->store.catalog, b->live);
-	struct sources_digest digest;
+	struct sources_digest digest = {0};
 	struct sources sources;
 	int r;
 

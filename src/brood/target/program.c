@@ -175,7 +175,7 @@ tell(const struct cli *cli, const struct words *words)
 		cli_hint(cli,
 		    "(this runs `%s`, which downloads tsx if it is missing; with Node.js 22.18 or "
 		    "later, you can use `node %s` instead)",
-		    str_text(&command), command.data + strlen(tsx));
+		    str_text(&command), str_text(&command) + strlen(tsx));
 	else
 		cli_hint(cli, "(this runs `%s`)", str_text(&command));
 	str_free(&command);
