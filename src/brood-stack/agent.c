@@ -179,7 +179,7 @@ add_native_frames(struct inspection *in, const char *text)
 	size_t len = 0;
 
 	for (struct line_iter l = line_iter_of_string(text);
-	     len < LOOPWATCH_FRAMES_MAX && line_iter_next(&l); len++) {
+	    len < LOOPWATCH_FRAMES_MAX && line_iter_next(&l); len++) {
 		struct native_frame *f = &frames[len];
 		char line[sizeof(f->module)], *file;
 

@@ -197,7 +197,7 @@ add_deadlock(struct str *note, const char *report)
 
 	str_add(note, "the JVM found a deadlock");
 	for (struct line_iter l = line_iter_of_string(report);
-	     line_iter_next(&l) && !word_begins(l.text, "Java stack information");) {
+	    line_iter_next(&l) && !word_begins(l.text, "Java stack information");) {
 		if (l.text[0] == '"') {
 			str_addf(note, "%s%.*s", separator, (int)l.len - 1, l.text);
 			separator = ", ";

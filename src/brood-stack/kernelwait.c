@@ -17,10 +17,7 @@
 /* How to find the file, peer or child that a call is waiting for. */
 enum target { NOTHING, FD, PATH, PATH_AT, POLLED, CHILD, EPOLL };
 
-#define CALL(name, target)                \
-	{                                 \
-#name, SYS_##name, target \
-	}
+#define CALL(name, target) {#name, SYS_##name, target}
 
 static const struct call {
 	const char *name;

@@ -90,7 +90,7 @@ facility_try_ebpf(void)
 	attr.prog_type = BPF_PROG_TYPE_SK_REUSEPORT;
 	attr.insns = (uintptr_t)program;
 	attr.insn_cnt = sizeof(program) / sizeof(*program);
-	attr.license = (uintptr_t) "ISC";
+	attr.license = (uintptr_t)"ISC";
 	return syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof(attr)) >= 0;
 }
 

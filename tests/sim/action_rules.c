@@ -95,7 +95,7 @@ judge_room(struct sim *s, const struct action *a)
 	const struct worker *w = core_find_worker(s->core, a->worker);
 
 	for (const struct worker *old = w->slot->current == w ? w->slot->leaving : NULL; old;
-	     old = old->next_leaving)
+	    old = old->next_leaving)
 		if (old->drain.leftovers_only && !old->drain.written_off &&
 		    !old->generation->plan.asks_to_listen &&
 		    old->generation->conf->listen_len == 0 && !old->shown.listens &&
@@ -399,7 +399,7 @@ judge_standby(struct sim *s, const struct action *a)
 	if (w->slot->generation == w->generation)
 		return;
 	new = w->app->rollout.to->launch;
-	if (new->ready_at == s->now &&new->conf.proof_ms > 0 && w->step != LEAVE_DELAY)
+	if (new->ready_at == s->now && new->conf.proof_ms > 0 && w->step != LEAVE_DELAY)
 		wrong(s, "an old worker drains before the new release has proved itself");
 }
 

@@ -79,7 +79,7 @@ static bool
 has_note(const struct sim *s, const struct app *a, enum note_kind kind)
 {
 	for (const struct action *act = s->actions.items; act < s->actions.items + s->actions.len;
-	     act++)
+	    act++)
 		if (act->kind == ACTION_NOTE && act->note.kind == kind &&
 		    strcmp(act->app, a->name) == 0)
 			return true;
@@ -91,7 +91,7 @@ static bool
 is_stopped_by_deploy(const struct sim *s, const struct app *a)
 {
 	for (const struct action *act = s->actions.items; act < s->actions.items + s->actions.len;
-	     act++)
+	    act++)
 		if (act->kind == ACTION_TRANSITION && !act->transition.of_worker &&
 		    strcmp(act->app, a->name) == 0 && strcmp(act->text, "the deploy failed") == 0)
 			return true;

@@ -119,7 +119,7 @@ static bool
 has_stuck_old_worker(const struct sim *s, const struct proc *new)
 {
 	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
-		if (p->alive && p->launch != new->launch &&strcmp(p->app, new->app) == 0 &&
+		if (p->alive && p->launch != new->launch && strcmp(p->app, new->app) == 0 &&
 		    is_stuck(p))
 			return true;
 	return false;

@@ -198,7 +198,7 @@ check_canary(struct sim *s, const struct app *a)
 	const struct rollout *r = &a->rollout;
 
 	for (unsigned i = r->to ? r->to->canary : 0;
-	     r->state == ROLLOUT_FORWARD && i > 0 && i < r->old_len && i < a->slots_len; i++)
+	    r->state == ROLLOUT_FORWARD && i > 0 && i < r->old_len && i < a->slots_len; i++)
 		if (a->slots[i]->generation == r->to && a->slots[i]->state != SLOT_RESTING)
 			wrong(s, "a rollout moves more than its first slots");
 }

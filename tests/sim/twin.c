@@ -103,7 +103,7 @@ static void
 compare_states(struct sim *s)
 {
 	for (const struct app *a = s->core->apps, *b = s->twin.core->apps; a && b;
-	     a = a->next, b = b->next) {
+	    a = a->next, b = b->next) {
 		if (a->starts != b->starts || a->deaths != b->deaths || a->crashes != b->crashes ||
 		    a->slots_len != b->slots_len)
 			wrong(s, "a restored core has other counters than the original");

@@ -87,14 +87,16 @@ static const struct {
 	struct responses old, new;
 	bool fails;
 } cases[] = {
-    {{1000, 0}, {10, 10}, true}, {{1000, 0}, {9, 9}, false}, /* too few errors */
+    {{1000, 0}, {10, 10}, true},
+    {{1000, 0}, {9, 9}, false}, /* too few errors */
     {{20, 0}, {100, 100}, true},
     {{19, 0}, {100, 100}, false}, /* too little is known about the old version */
     {{100000, 10000}, {100000, 20000}, true},
     {{100000, 10000}, {100000, 19000}, false}, /* not twice the rate */
     {{100000, 0}, {100000, 1100}, true},
     {{100000, 0}, {100000, 900}, false}, /* less than a percentage point */
-    {{100, 0}, {100, 23}, true}, {{100, 0}, {100, 22}, false}, /* z = 4.97 */
+    {{100, 0}, {100, 23}, true},
+    {{100, 0}, {100, 22}, false}, /* z = 4.97 */
     {{1000, 900}, {1000, 100}, false}, /* a fix */
 };
 
@@ -248,7 +250,7 @@ START_TEST(equal_versions_are_rarely_told_apart)
 		while (!is_worse && new.all++ < 1000) {
 			new.errors += is_error(&random, rate);
 			is_worse =
-			    new.errors >= ERRORRATE_MIN_ERRORS &&errorrate_is_worse(&new, &old);
+			    new.errors >= ERRORRATE_MIN_ERRORS && errorrate_is_worse(&new, &old);
 		}
 		alarms += is_worse;
 	}

@@ -205,9 +205,13 @@ static const struct {
 	unsigned growth_mb, grows_s, garbage_mb, cycle_s, asked_s;
 	bool is_reported;
 } heaps[] = {
-    {152, 60, 8, 3, 60, true}, {152, 60, 8, 3, 200, false}, /* a cache has filled */
-    {152, 60, 8, 3, 3600, false}, {0, 1, 500, 5, 600, false}, {0, 1, 30, 200, 86400, false},
-    {500, 7200, 30, 200, 7200, true}, {500, 604800, 30, 2000, 604800, true},
+    {152, 60, 8, 3, 60, true},
+    {152, 60, 8, 3, 200, false}, /* a cache has filled */
+    {152, 60, 8, 3, 3600, false},
+    {0, 1, 500, 5, 600, false},
+    {0, 1, 30, 200, 86400, false},
+    {500, 7200, 30, 200, 7200, true},
+    {500, 604800, 30, 2000, 604800, true},
     {500, 1, 0, 1, 60, false}, /* data that is loaded once */
 };
 

@@ -72,7 +72,7 @@ shorten(struct line *lines, size_t len, size_t rows_max)
 		lines[i].is_dropped = true;
 	/* The program may have survived that error, and named the fatal one last, in words of its own. */
 	for (size_t i = kept + 1 + FRAMES_KEPT; i + 1 < len && count_rows(lines, len) > rows_max;
-	     i++)
+	    i++)
 		lines[i].is_dropped = true;
 	for (size_t i = len; i-- > kept + 1 && count_rows(lines, len) > rows_max;)
 		lines[i].is_dropped = i + 1 < len;

@@ -337,7 +337,7 @@ table_print(struct table *tb)
 		hide_empty_columns(tb);
 		gap = choose_widths(tb, widths);
 		for (const struct cell *row = tb->cells, *end = row + tb->rows * tb->columns_len;
-		     row < end; row += tb->columns_len) {
+		    row < end; row += tb->columns_len) {
 			if (row->is_note) {
 				str_add_n(&out, tb->text.data + row->at, row->len);
 				continue;

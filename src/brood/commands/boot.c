@@ -64,7 +64,7 @@ find_unit(struct str *ret)
 		           : -ENOENT;
 	}
 	for (word = paths.data ? strtok_r(paths.data, " \n", &state) : NULL; word;
-	     word = strtok_r(NULL, " \n", &state))
+	    word = strtok_r(NULL, " \n", &state))
 		if (word_ends(word, end) && !word_begins(word, "/run/")) {
 			str_addf(ret, "%s/" UNIT, word);
 			break;

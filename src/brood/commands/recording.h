@@ -23,10 +23,7 @@ struct recording {
 	int file_error; /* a negative errno, if writing the file has failed */
 };
 
-#define RECORDING_INIT                   \
-	{                                \
-		.socket = -1, .file = -1 \
-	}
+#define RECORDING_INIT {.socket = -1, .file = -1}
 
 /* Creates a hidden file with mode 0600 beside path. A device or FIFO is opened instead. Returns 0 or a negative errno. */
 int recording_create_file(struct recording *r, const char *path);

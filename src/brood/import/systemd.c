@@ -637,7 +637,7 @@ add_order(struct sd *s)
 		    .file = v->file, .name = v->prefix, .app = v->app, .key = "After"};
 		for (size_t k = 0; v->app && k < sizeof(keys) / sizeof(keys[0]); k++)
 			for (const struct unit_line *l = NULL;
-			     (l = unit_next(&v->unit, "Unit", keys[k], l));)
+			    (l = unit_next(&v->unit, "Unit", keys[k], l));)
 				take_order_line(s, &o, i, l, &others);
 		if (v->app)
 			note_others(s, &others);

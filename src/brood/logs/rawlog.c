@@ -24,7 +24,7 @@ struct tail {
 	const struct rawlog *log;
 	struct tail_line {
 		uint64_t hash, position;
-	} * lines;
+	} *lines;
 	size_t len, cap;
 	bool is_whole; /* the file has no older lines */
 	uint64_t hash; /* of the line that was just read */
@@ -189,7 +189,7 @@ rawlog_hide_trail(struct rawlog *r, const struct logtrail *trail, const char *as
 	if (trail->len == 0)
 		return;
 	for (size_t slack = SLACK_FIRST; slack <= HIDE_SLACK_MAX && !t.is_whole;
-	     slack *= SLACK_GROWTH) {
+	    slack *= SLACK_GROWTH) {
 		r->hidden_len = hidden_before;
 		read_tail(&t, trail->len + slack);
 		if (has_newer && hide_from_trail(r, &t, trail))
@@ -247,8 +247,8 @@ rawlog_find_trail(
 	size_t most = 0, end = 0;
 
 	for (size_t slack = SLACK_FIRST;
-	     match == RAWLOG_MISSING && !t.is_whole && most < TAIL_LINES_MAX;
-	     slack = MAX(slack * SLACK_GROWTH, least)) {
+	    match == RAWLOG_MISSING && !t.is_whole && most < TAIL_LINES_MAX;
+	    slack = MAX(slack * SLACK_GROWTH, least)) {
 		most = MIN(trail->len + least + slack, TAIL_LINES_MAX);
 		read_tail(&t, most);
 		match = match_trail(&t, trail, least, &end);

@@ -30,7 +30,7 @@
 #define CHECK_MS      100 /* for signals and --timeout */
 #define STOP_GRACE_US 3000000
 #define PROCESSES_MAX 1024
-#define FULL_BYTES    (UINT64_C(64) << 20) /* with less space than this, a failed build is not kept */
+#define FULL_BYTES (UINT64_C(64) << 20) /* with less space than this, a failed build is not kept */
 
 /* Returns 0 or a negative errno. */
 static int

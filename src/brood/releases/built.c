@@ -299,7 +299,7 @@ built_fail(const struct built *b, struct failure *f)
 	}
 	code = cli_fail_with(b->cli, f);
 	for (char *rest = f->hint.len > 0 ? f->hint.data : NULL, *line;
-	     (line = strsep(&rest, "\n"));)
+	    (line = strsep(&rest, "\n"));)
 		cli_hint(b->cli, "%s", line);
 	failure_done(f);
 	return code;

@@ -80,7 +80,7 @@ manifest_parse(const char *text, size_t len, struct manifest *ret)
 
 	*ret = (struct manifest){0};
 	for (const char *at = text; r == 0 && (end = memchr(at, '\0', len - (size_t)(at - text)));
-	     at = end + 1) {
+	    at = end + 1) {
 		const char *path = path_of_record(at), *slash = strrchr(path, '/');
 
 		r = add_hash(ret, at, (size_t)(end + 1 - at));

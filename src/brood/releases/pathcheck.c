@@ -185,7 +185,7 @@ pathcheck_sockets(
 
 		c.app = text_of(json_array_get(apps, i), "name");
 		for (size_t k = 0;
-		     r == 0 && conf_find_app(conf, c.app) && k < json_array_size(listeners); k++)
+		    r == 0 && conf_find_app(conf, c.app) && k < json_array_size(listeners); k++)
 			r = check_listener(&c, json_array_get(listeners, k));
 	}
 	return r;

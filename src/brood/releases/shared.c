@@ -180,7 +180,7 @@ open_parent(const struct store *s, unsigned release, const char *path)
 	int fd = open(store_release_path(s, release).text, TREE_OPEN_DIRECTORY);
 
 	for (slash = path; fd >= 0 && (slash = memchr(slash, '/', (size_t)(end - slash)));
-	     slash++) {
+	    slash++) {
 		const struct store_path model = join(s->clone, path, (size_t)(slash - path));
 		bool is_new = mkdirat(fd, path_base(model.text), 0777) == 0;
 		int inner = openat(fd, path_base(model.text), TREE_OPEN_DIRECTORY);

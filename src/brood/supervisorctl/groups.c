@@ -246,7 +246,7 @@ static bool
 is_group_running(const struct supctl *c, const char *group)
 {
 	for (const struct supctl_program *program = c->programs; program < c->programs + c->len;
-	     program++)
+	    program++)
 		for (size_t i = 0; i < program->len && strcmp(program->group, group) == 0; i++)
 			if (supctl_is_running(&program->processes[i]))
 				return true;
@@ -288,7 +288,7 @@ stop_manual_programs(struct supctl *c, const struct fileapps *fa)
 		if (app->is_unlisted || !draft_has_key(fa->draft.apps[app->index], "autostart"))
 			continue;
 		for (struct supctl_program *program = c->programs; program < c->programs + c->len;
-		     program++)
+		    program++)
 			for (size_t i = 0; i < program->len; i++)
 				program->processes[i].is_selected |=
 				    strcmp(program->app, app->name) == 0;

@@ -118,7 +118,7 @@ put_before(struct words *command, char *interpreter)
 	char *rest;
 
 	for (char *word = strtok_r(interpreter, " \t", &rest); word;
-	     word = strtok_r(NULL, " \t", &rest))
+	    word = strtok_r(NULL, " \t", &rest))
 		words_insert(command, n++, word);
 }
 

@@ -596,7 +596,7 @@ project_list_programs(
 	(void)saved_list_scan(cli, &saved, &ignored);
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (const struct instance *in = running.items; in && in < running.items + running.len;
-	     in++) {
+	    in++) {
 		s = saved_list_pick(&saved, in->name, NULL);
 		if (json_is_true(json_object_get(in->status, "adhoc")) &&
 		    (!name || target_find_app(in->status, name, NULL)) &&

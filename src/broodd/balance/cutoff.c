@@ -187,7 +187,7 @@ cutoff_delays_signal(struct cutoff *c, struct loop *l, const struct worker *w)
 		return true;
 	}
 	for (child = c->paused != 0 ? list_children(c->paused) : NULL; child && *child != 0;
-	     child++)
+	    child++)
 		if (!proc_has_ended(*child))
 			return true;
 	return false;

@@ -128,7 +128,7 @@ command_names_abandoned(struct inspection *in, pid_t pid, const char *cwd)
 	bool is_found;
 
 	for (size_t at = 0, n = 0; (ssize_t)at < len && n < ARGUMENTS_MAX;
-	     at += strlen(line + at) + 1)
+	    at += strlen(line + at) + 1)
 		argv[n++] = line + at;
 	if (!argv[0] || code_word_find(argv, CODE_READ_FULL, &word) < 0)
 		return false;
@@ -215,7 +215,7 @@ rollbackcheck_review(struct loop *l, const struct action *a, struct action *fail
 	if (a->kind != ACTION_REPLY || a->reply.request == 0 || !l->control)
 		return a;
 	for (const struct abandoned *note = l->control->abandoned;
-	     note && a->reply.code == REPLY_DONE; note = note->next) {
+	    note && a->reply.code == REPLY_DONE; note = note->next) {
 		struct str text = {0};
 
 		if (note->request != a->reply.request || !app_runs_abandoned(l->core, note, &in))

@@ -306,7 +306,7 @@ find_advice(const struct loop *l, const struct launch *la, const char *words, ui
 
 	if (sandbox_make_policy(l, la, NULL, false, &a.policy) == 0 && a.policy.abi > 0) {
 		for (struct line_iter it = line_iter_of_string(words ? words : "");
-		     line_iter_next(&it);)
+		    line_iter_next(&it);)
 			advise_on_line(&a, it.text, it.len);
 		if (ring)
 			line_ring_walk(ring, 0, -1, on_record, &a);
@@ -439,7 +439,7 @@ sandbox_check_rules(
 	char path[PATH_MAX];
 
 	for (size_t i = 0; la->app->sandbox != SANDBOX_NO && get_rule_path(la, i, path, &access);
-	     i++) {
+	    i++) {
 		json_t *rules = json_object_get(sandbox_state(la), "rules");
 		json_t *rule = json_array_get(rules, i);
 		struct stat st;

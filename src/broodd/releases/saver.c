@@ -495,7 +495,7 @@ has_unsaved_releases(struct saver *s)
 	struct err ignored;
 
 	for (const struct app *a = c->apps; a && s->release_changes != c->release_changes;
-	     a = a->next)
+	    a = a->next)
 		if (a->served && a->rejected.code[0] != 0)
 			return make_text(s, false, &ignored) > 0;
 	return false;

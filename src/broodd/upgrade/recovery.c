@@ -51,7 +51,7 @@
 /* The pause after a renewal grows with the square of what that took, from 0.5 ms after 1 ms to 0.8 s after 40 ms: a
  * few workers are recorded at once, and a thousand cost little while they start. */
 #define PAUSE_US(cost_us) ((cost_us) * (cost_us) / 2000)
-#define CHEAP_US          3000 /* a record that costs no more is renewed at once when a worker takes over */
+#define CHEAP_US 3000 /* a record that costs no more is renewed at once when a worker takes over */
 
 /* A number for which the keeper may hold a descriptor. */
 struct holding {

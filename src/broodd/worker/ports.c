@@ -251,7 +251,7 @@ ports_review(struct loop *l, const char *app)
 	struct launch *la;
 
 	for (la = app ? launches_of(l->launches, app) : l->launches->all; la;
-	     la = app ? la->next_of_app : la->next) {
+	    la = app ? la->next_of_app : la->next) {
 		const struct app *a = core_find_app(l->core, la->app->name);
 
 		if (a && a->generation)

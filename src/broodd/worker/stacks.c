@@ -78,8 +78,7 @@ static void on_helper_exit(void *arg, int wait_status);
 static void
 on_output(void *arg, const char *line, size_t len)
 {
-	const struct iovec parts[] = {
-	    {(void *)(uintptr_t)line, len}, {(void *)(uintptr_t) "\n", 1}};
+	const struct iovec parts[] = {{(void *)(uintptr_t)line, len}, {(void *)(uintptr_t)"\n", 1}};
 	const struct proc *p = arg;
 	const struct stack_capture *c;
 

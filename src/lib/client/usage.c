@@ -21,7 +21,7 @@ struct workers {
 	struct worker_entry {
 		json_t *json;
 		pid_t pid;
-	} * items;
+	} *items;
 	size_t len, cap;
 	pid_t *processes; /* of the current app, with all descendants */
 	size_t processes_len, processes_cap;

@@ -92,7 +92,7 @@ take_from_line(const char *line, enum code_reading reading, struct code_word *re
 	if (r < 0)
 		return r == -ENOMEM ? r : 0;
 	for (const char *at = l.program; at && *(at += strspn(at, separators));
-	     at += strcspn(at, separators))
+	    at += strcspn(at, separators))
 		words_add_n(&l.words, at, strcspn(at, separators));
 	if (l.words.failed)
 		r = -ENOMEM;

@@ -147,7 +147,7 @@ look_at_threads(struct look *x)
 
 	(void)procfs_open(&tasks, x->pid, "task");
 	for (unsigned n = 0;
-	     n < TASKS_MAX && !x->found && (thread = procfs_next_entry(&tasks)) >= 0; n++) {
+	    n < TASKS_MAX && !x->found && (thread = procfs_next_entry(&tasks)) >= 0; n++) {
 		(void)snprintf(name, sizeof(name), "task/%d/syscall", thread);
 		look_at_call(x, name);
 	}

@@ -129,7 +129,7 @@ longest_match(const struct landlock_policy *p, const char *path, enum landlock_a
 	size_t longest = 0;
 
 	for (const struct landlock_path *at = p->paths; p->paths && at < p->paths + p->paths_len;
-	     at++)
+	    at++)
 		if (at->access == access && landlock_is_within(path, at->path) &&
 		    strlen(at->path) > longest)
 			longest = strlen(at->path);

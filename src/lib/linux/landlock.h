@@ -33,7 +33,7 @@ struct landlock_policy {
 	struct landlock_path {
 		char *path; /* absolute, without symbolic links */
 		enum landlock_access access;
-	} * paths;
+	} *paths;
 	size_t paths_len, paths_cap;
 	bool limits_ports;
 	uint16_t *ports; /* TCP ports that may be connected to */

@@ -83,9 +83,12 @@ open_stand_in(const struct progsock *s, unsigned flags)
 		const char *name;
 		int domain, type;
 	} kinds[] = {
-	    {"TCP", AF_INET, SOCK_STREAM}, {"TCPv6", AF_INET6, SOCK_STREAM},
-	    {"MPTCP", AF_INET, SOCK_STREAM}, {"MPTCPv6", AF_INET6, SOCK_STREAM},
-	    {"UDP", AF_INET, SOCK_DGRAM}, {"UDPv6", AF_INET6, SOCK_DGRAM},
+	    {"TCP", AF_INET, SOCK_STREAM},
+	    {"TCPv6", AF_INET6, SOCK_STREAM},
+	    {"MPTCP", AF_INET, SOCK_STREAM},
+	    {"MPTCPv6", AF_INET6, SOCK_STREAM},
+	    {"UDP", AF_INET, SOCK_DGRAM},
+	    {"UDPv6", AF_INET6, SOCK_DGRAM},
 	    {"UNIX-STREAM", AF_UNIX, SOCK_STREAM}, /* since Linux 5.15 */
 	};
 	int extra = SOCK_CLOEXEC | (flags & O_NONBLOCK ? SOCK_NONBLOCK : 0), fd;

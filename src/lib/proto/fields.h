@@ -23,10 +23,8 @@ struct field {
 	uint64_t most;
 };
 
-#define FIELD_OF(type, name, member, kind, most)                                         \
-	{                                                                                \
-		name, kind, offsetof(type, member), sizeof(((type *)NULL)->member), most \
-	}
+#define FIELD_OF(type, name, member, kind, most) \
+	{name, kind, offsetof(type, member), sizeof(((type *)NULL)->member), most}
 
 /* Adds the members to object. */
 void fields_save(json_t *object, const struct field *fields, size_t len, const void *from);

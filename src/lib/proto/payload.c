@@ -278,7 +278,7 @@ payload_add(struct str *out, const struct payload *p)
 	const char *run = p->text, *end = run + p->len;
 
 	for (const char *at = run; at < end;
-	     at = *at == '"' ? json_text_skip_string(at, end) : at + 1) {
+	    at = *at == '"' ? json_text_skip_string(at, end) : at + 1) {
 		/* This includes NUL, which Jansson overlooks after a number. */
 		if ((unsigned char)*at <= ' ') {
 			str_add_n(out, run, (size_t)(at - run));

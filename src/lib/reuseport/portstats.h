@@ -32,7 +32,7 @@ struct port_sockets {
 		bool awaits_answer; /* our last data is newer than the peer's */
 		bool is_unanswered; /* the peer's last data is unread, or newer than ours */
 		bool is_from_master; /* a test connection or a health check (steer.h) */
-	} * items; /* sorted by local port, with each port's listeners first */
+	} *items; /* sorted by local port, with each port's listeners first */
 	size_t len, cap;
 };
 

@@ -3,7 +3,7 @@
  */
 #include "lib/util/histogram.h"
 
-#define DECADE(us) (us), (us)*3 / 2, (us)*5 / 2, (us)*7 / 2, (us)*5, (us)*15 / 2
+#define DECADE(us) (us), (us) * 3 / 2, (us) * 5 / 2, (us) * 7 / 2, (us) * 5, (us) * 15 / 2
 
 const uint32_t histogram_bounds_us[HISTOGRAM_BOUNDS] = {
     DECADE(100), DECADE(1000), DECADE(10000), DECADE(100000), DECADE(1000000), DECADE(10000000)};

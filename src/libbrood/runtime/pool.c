@@ -32,8 +32,8 @@
 #define THREADS_MAX 1024
 
 #define PATIENCE_NS UINT64_C(10000000) /* work that waits longer may get another thread */
-#define STEP_NS     UINT64_C(2000000) /* new threads begin their work, then the watcher looks again */
-#define IDLE_NS     UINT64_C(20000000000)
+#define STEP_NS UINT64_C(2000000) /* new threads begin their work, then the watcher looks again */
+#define IDLE_NS UINT64_C(20000000000)
 #define STACK_BYTES ((size_t)8 << 20) /* as in libuv's pool, whatever the limits and the libc */
 
 /* On the stack of the thread itself. */

@@ -10,10 +10,10 @@
 #ifndef BROOD_CORE_PHRASES_H
 #define BROOD_CORE_PHRASES_H
 
-#define PHRASE_LAST       ", last: " /* between a count of failed attempts and the last one's cause */
-#define PHRASE_UNREADY    "not ready" /* begins the cause if brood stops a starting worker */
-#define PHRASE_GATE       "(ready = " /* details that the result of a check may follow */
-#define PHRASE_RUN        "run `" /* introduces the command that cures a failure */
+#define PHRASE_LAST    ", last: " /* between a count of failed attempts and the last one's cause */
+#define PHRASE_UNREADY "not ready" /* begins the cause if brood stops a starting worker */
+#define PHRASE_GATE    "(ready = " /* details that the result of a check may follow */
+#define PHRASE_RUN     "run `" /* introduces the command that cures a failure */
 #define PHRASE_GOING_BACK "rolling back to the previous version" /* a whole reason */
 
 #endif

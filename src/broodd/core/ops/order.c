@@ -25,7 +25,7 @@ is_coming(const struct app *a, const struct app *asker)
 	bool counts_deploy = !deploy_has_step(asker->ops) && app_is_migration(a);
 
 	for (const struct op *op = a->ops; op && (counts_deploy || op->step.stage == STAGE_NONE);
-	     op = op->next)
+	    op = op->next)
 		if (starts_app(op))
 			return true;
 	return false;
