@@ -317,6 +317,7 @@ main(int argc, char **argv)
 	report("hop", run_ring() * 1e6 / HOPS);
 	report("speedup", 2 * run(1, 1, compute, &steps) / run(2, 2, compute, &steps));
 	report("pool", run(2, 1, run_pool, NULL));
+	/* cppcheck-suppress intToPointerCast ; the argument is a number */
 	report("forkjoin", run(2, 1, fork_join, (void *)1));
 	sched = brood_sched_new(1);
 	(void)brood_go_on(sched, tick, NULL);

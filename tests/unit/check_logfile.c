@@ -552,6 +552,7 @@ START_TEST(bare_lines_end_where_the_masters_begin)
 		    0);
 		(void)logstore_rewind(s, SIZE_MAX);
 		for (; (line = logstore_peek(s, &instance)) && shown < first; logstore_take(s)) {
+			/* cppcheck-suppress uninitvar ; the loop above has drawn them */
 			(void)snprintf(text, sizeof(text), "\033[31m%u\033[0m", numbers[shown++]);
 			ck_assert_msg(
 			    strcmp(line->text, text) == 0, SEED_FMT "%u", seed_now, shown);

@@ -106,6 +106,7 @@ logrecord_add_lost(struct str *out, const struct logrecord *r)
 
 	if (r->form == LOGRECORD_RAW)
 		return;
+	/* cppcheck-suppress uninitvar ; make_prefix() fills it before the call */
 	str_add_n(out, prefix, make_prefix(r, "lost", prefix));
 	str_addf(out, "%" PRIu64 " line%s%s\n", r->lost, r->lost == 1 ? "" : "s",
 	    r->form == LOGRECORD_JSON ? "\"}" : "");

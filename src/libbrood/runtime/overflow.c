@@ -91,9 +91,11 @@ overflow_watch(const struct tasks *ts)
 	w = mmap(NULL, BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (w == MAP_FAILED)
 		return NULL;
+	/* cppcheck-suppress nullPointerOutOfMemory ; mmap() fails with MAP_FAILED, not NULL */
 	*w = (struct watch_of_thread){.magic = MAGIC, .tasks = ts};
 	if (sigaltstack(&(stack_t){.ss_sp = w, .ss_size = BYTES}, NULL) == 0)
 		return w;
+	/* cppcheck-suppress nullPointerOutOfMemory ; mmap() fails with MAP_FAILED, not NULL */
 	(void)munmap(w, BYTES);
 	return NULL;
 }
