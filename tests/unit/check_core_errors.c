@@ -31,7 +31,7 @@ answers(worker_id w, uint64_t all, uint64_t errors)
 	totals[w].errors += errors;
 	take(&(struct event){.kind = EVENT_REQUESTS,
 	    .worker = w,
-	    .requests = {totals[w].all, totals[w].errors, true}});
+	    .requests = {.n = totals[w].all, .errors = totals[w].errors, .has_errors = true}});
 }
 
 /* Workers 1 and 2 are the old version. A canary is worker 3, and leaves worker 2 serving. */
