@@ -10,7 +10,8 @@ setup_file() {
 	local tool
 
 	stage_brood
-	PACKAGES_IN=tests/system node_packages tools
+	# pnpm's install script puts its native program in place.
+	PACKAGES_IN=tests/system node_packages tools --ignore-scripts=false
 	[ -f "$NPM/tools/done" ] || return 0
 	cp -R "$NPM/tools/node_modules" "$STAGE/lib"
 	chmod -R go+rX "$STAGE"
