@@ -1,7 +1,5 @@
 # recipe_node.bash: what every recipe for Node has to do, with the packages of its lock file.
 #
-#	prefer_recent_node		for setup_file: uses Node.js 22 from npm if the installed one is too old
-#	is_recent_node			whether node is 20.19 or later, which Debian 12's is not
 #	node_packages NAME [ARG...]	for setup_file: the recipe's packages, once for a build tree
 #	need_packages NAME		for setup: skips without them; where CI=true it fails instead
 #	node_start NAME WORKERS		a master on a copy of the recipe, with $PORT; sets DIR
@@ -17,22 +15,6 @@
 load ../../lib/recipe
 
 NPM=$top_builddir/tests/npm
-
-is_recent_node() {
-	node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", {numeric: true}) < 0))'
-}
-
-prefer_recent_node() {
-	local to=$NPM/node package
-
-	command -v npm > /dev/null && ! is_recent_node || return 0
-	package=node-linux-$(node -p process.arch)
-	mkdir -p "$to"
-	flock "$to/lock" npm install --prefix "$to" --prefer-offline --no-audit --no-fund "$package@22" \
-		>> "$to/npm.log" 2>&1 || return 0
-	# Debian's npm needs Debian's modules, which other builds of Node.js do not search.
-	export PATH=$to/node_modules/$package/bin:$PATH NODE_PATH=/usr/share/nodejs
-}
 
 # Bats files of one build tree run at the same time.
 node_packages() {

@@ -4,7 +4,6 @@ load ../../lib/common
 load ../../lib/recipe_node
 
 setup_file() {
-	prefer_recent_node
 	node_packages h3 --omit=dev
 }
 
@@ -15,7 +14,6 @@ setup() {
 }
 
 @test "h3: its workers share the port, and no request fails in a reload" {
-	is_recent_node || skip "h3 needs Node.js 20.19"
 	need_packages h3
 	node_start h3 2
 	node_serves /

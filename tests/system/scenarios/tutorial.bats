@@ -142,7 +142,8 @@ enter_sandbox() {
 @test "brood-howto(7)" {
 	need_root
 	need caddy nginx gunicorn openssl unshare nsenter setpriv ip sysctl
-	export PATH=$T/bin:$top_builddir:/usr/sbin:/usr/bin:/sbin:/bin:$PATH NODE_PATH=/usr/share/nodejs
+	export PATH=$T/bin:$top_builddir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+	export NODE_PATH=/usr/share/nodejs
 	[ -d $NODE_PATH/ws ] || need node-ws
 	enter_sandbox
 	PORT=8080 follow_page brood-howto.7

@@ -4,7 +4,6 @@ load ../../lib/common
 load ../../lib/recipe_node
 
 setup_file() {
-	prefer_recent_node
 	PACKAGES_IN=tests/system node_packages vite
 }
 
@@ -179,7 +178,6 @@ has_queued_client() {
 	local way old
 
 	plain_build_only
-	is_recent_node || skip "Vite needs Node.js 20.19"
 	need_packages vite
 	cp "$NPM/vite/package.json" .
 	ln -s "$NPM/vite/node_modules" .

@@ -2,13 +2,8 @@
 # master takes; and what is not the same is said, with what to do.
 
 load ../../lib/common
-load ../../lib/recipe_node
 
 FILES=$TESTS_DIR/system/import
-
-setup_file() {
-	prefer_recent_node
-}
 
 setup() {
 	common_setup
@@ -343,7 +338,6 @@ END
 
 @test "an ecosystem file may load .env with Node's own function, below a release link" {
 	need node
-	node -e 'process.exit(!process.loadEnvFile + 0)' || skip "needs Node.js 20.12"
 	mkdir release
 	ln -s release current
 	cd current
