@@ -197,7 +197,7 @@ EXTRA_DIST += $(short_system_tests) $(short_plain_system_tests) $(long_system_te
 	$(long_plain_system_tests)
 # Real Node workers of several versions.
 EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conformance.tap \
-	tests/node/module.mjs tests/node/stacks
+	tests/node/install tests/node/module.mjs tests/node/stacks
 EXTRA_DIST += tests/lib/state.bash \
 	tests/lib/differential.bash \
 	tests/lib/sandbox.bash \
