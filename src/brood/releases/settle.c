@@ -172,7 +172,7 @@ detach(int lock_fd, int wait_fd)
 	if (setsid() < 0 || chdir("/") < 0 || dup2(lock_fd, CHILD_LOCK_FD) < 0 ||
 	    dup2(wait_fd, CHILD_WAIT_FD) < 0)
 		return false;
-	if (syscall(SYS_close_range, CHILD_WAIT_FD + 1, ~0U, 0) < 0)
+	if (syscall(__NR_close_range, CHILD_WAIT_FD + 1, ~0U, 0) < 0)
 		for (int fd = CHILD_WAIT_FD + 1; fd < FDS_CLOSED; fd++)
 			(void)close(fd);
 	return true;
