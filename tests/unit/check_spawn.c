@@ -10,6 +10,9 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include "lib/util/fd.h"
 #include "lib/spawn/spawn.h"
@@ -359,8 +362,12 @@ START_TEST(x7_f5_holds_without_close_range)
 
 	leak_descriptors(300);
 	forbid_syscall(__NR_close_range, _i ? ENOSYS : EPERM);
-	if (_i == 2)
+	if (_i == 2) {
+#ifdef __SANITIZE_ADDRESS__
+		__lsan_do_leak_check(); /* instead of the one at exit, which needs getdents64 */
+#endif
 		forbid_syscall(SYS_getdents64, EPERM);
+	}
 	/* dash needs getdents64 for its pattern; the marks are looked at from outside then. */
 	if (_i == 2) {
 		char *probe[] = {"sh", "-c",
