@@ -18,8 +18,8 @@ write_app() {
 
 engine_builds() {
 	"$1" import --change 'CMD ["bash"]' debian.tar docker.io/library/debian:13-slim
-	"$1" tag debian:13-slim docker.io/library/gcc:16-trixie
-	"$1" tag debian:13-slim docker.io/library/node:26-trixie-slim
+	"$1" tag debian:13-slim gcc:16-trixie
+	"$1" tag debian:13-slim node:26-trixie-slim
 	mkdir -p /brood/contrib /brood/build/packages
 	cp -r files/container /brood/contrib/
 	cp files/brood.deb /brood/build/packages/brood_0.deb
