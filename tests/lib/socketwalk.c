@@ -133,7 +133,7 @@ print_address(const union address *a, socklen_t len)
 static uint16_t
 port_of(int fd)
 {
-	union address a = {0};
+	union address a = {};
 	socklen_t len = sizeof(a);
 
 	(void)getsockname(fd, &a.any, &len);
@@ -143,7 +143,7 @@ port_of(int fd)
 static void
 do_inspect(struct slot *s)
 {
-	union address a = {0};
+	union address a = {};
 	socklen_t len = sizeof(a);
 
 	if (note("getsockname", getsockname(s->fd, &a.any, &len)))

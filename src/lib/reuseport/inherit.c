@@ -77,7 +77,7 @@ key_of_unix(struct str *key, const union address *a, socklen_t len)
 int
 listen_inspect(int fd, char **ret_key)
 {
-	union address a = {0};
+	union address a = {};
 	socklen_t len = sizeof(a);
 	struct str key = {0};
 	int type, listening, error = -EINVAL;

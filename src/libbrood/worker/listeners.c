@@ -376,7 +376,7 @@ covers_host(const union address *offer, const union address *own)
 bool
 listeners_decline_offer(const char *address)
 {
-	union address own, offer = {0};
+	union address own, offer = {};
 	socklen_t own_len, len = sizeof offer;
 
 	if (getenv("BROOD_OFFER") == NULL || listeners_given() != 1 ||
