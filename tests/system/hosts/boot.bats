@@ -81,7 +81,7 @@ files_have_color() {
 @test "a start that nobody waits for replaces the saved instance only if it succeeds" {
 	COLOR=red start_web
 	brood shutdown
-	fails_later start_web
+	fails_later start_web --set ready=notify # or else a second on hold would count as ready
 	# The master removes its socket before it releases the instance's lock.
 	retry_until 20 ended "$master"
 	brood start web

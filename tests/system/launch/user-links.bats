@@ -135,13 +135,15 @@ all_have_logged() {
 
 # refuses_everywhere FILE SETTING
 refuses_everywhere() {
-	local pid
+	local pid master
 
 	add_app web 'echo $$$$ > app/pid' "$2"
 	brood deploy
 	retry_until 20 test -s app/pid
-	pid=$(< app/pid)
+	pid=$(< app/pid) master=$(brood pid)
+	kill -STOP "$master" # it would restore a socket's directory before the link is there
 	plant_link
+	kill -CONT "$master"
 	is_refused "$1" brood check
 	is_refused "$1" brood deploy --dry-run
 	is_refused "$1" brood reload web
