@@ -14,7 +14,9 @@ store(struct app *a, struct job_memory memory)
 {
 	if (memory.fingerprint == a->job.fingerprint && memory.never_idles == a->job.never_idles)
 		return;
-	a->job = memory;
+	/* An assignment of the whole would copy its padding, which the simulator takes for a member. */
+	a->job.fingerprint = memory.fingerprint;
+	a->job.never_idles = memory.never_idles;
 	rollback_touch(a);
 }
 
