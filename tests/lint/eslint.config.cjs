@@ -12,6 +12,6 @@ module.exports = [
 	{ files: ['**/*.js'], languageOptions: { sourceType: 'commonjs' } },
 	{ ignores: pages, languageOptions: { globals: globals.node } },
 	{ files: pages, languageOptions: { sourceType: 'script', globals: globals.browser } },
-	// These scripts are preloaded into users' programs, and Node.js 18 has to parse them.
+	// Users' programs preload these scripts, so they must also parse on Node.js 18.
 	{ files: ['src/broodd/compat/*.cjs'], languageOptions: { ecmaVersion: 2022 } },
 ];
