@@ -17,8 +17,8 @@
 #	write_conf [NAME] < TEXT	$T/NAME.conf (default: brood) with [master] name and run_dir and
 #					then TEXT; sets CONF, NAME
 #	start_master [ARG...]		broodd -c $CONF ARG..., until every worker is ready or one has
-#					died; sets MASTER. Fails if the master ends first: then
-#					MASTER_EXIT is its exit code.
+#					died, and then await_children; sets MASTER. Fails if the master
+#					ends first: then MASTER_EXIT is its exit code.
 #	start_master_unready [ARG...]	the same for workers that are not ready by themselves: until the
 #					master answers
 #	all_ready			whether every worker is ready
@@ -47,6 +47,12 @@
 #					about a worker or a master that had to wait for the CPU
 #	await_exec PID			until it has called execve(), or ended. With ready = delay:, a worker can
 #					be ready while it still has the master's directory, user and environment.
+#	await_children PID		until each current child of that master has called execve(), and its keeper
+#					has set its title. Use it after "brood start", a reload or a restart.
+#	mark_events			call this before the action that will cause an event; it needs no master
+#	await_event NAME [KEY=REGEX...]	until such an event has occurred since the last mark_events. NAME is a
+#					regex too, and each regex has to match the whole value:
+#					await_event worker_exit app=web 'text=.*exit 3.*'
 #	load_runs PID			that tests/bench/load has begun: TERM ends it with a report
 #	fd_count PID			open descriptors of PID
 #	fds_at_most PID N		no more than N of them (a client that left is let go a turn later,
@@ -60,6 +66,8 @@
 #					others cannot enter, it sets top_builddir and PATH to copies in $T
 #	plain_build_only		skips under sanitizers (strace, memory limits): not counted
 #					as skipped, as the normal build runs the test
+#
+# With LAG_SEED=N in the environment, half of each master's children start late; see laggard.c.
 #
 # A test waits for conditions with a deadline, never for time. Processes are ended by their pid, and
 # only those that the test started.
@@ -112,7 +120,7 @@ open_test_bed() {
 	LOG=$T/log
 	NAME=brood
 	CONF=$T/brood.conf
-	MASTER="" MASTER_EXIT="" SPAWNED=""
+	MASTER="" MASTER_EXIT="" SPAWNED="" EVENT_MARK=""
 	PIDS=()
 
 	export BROOD_TEST_DIR=$T BROOD_RUN_DIR=$RUN_DIR HOME=$T/home
@@ -129,12 +137,19 @@ open_test_bed() {
 	unset NO_COLOR COLUMNS LINES
 	export -n NODE_EXTRA_CA_CERTS # Node.js parses them at every start, which can take 200 ms
 	umask 022 # brood refuses a configuration file that others can write
+	[ -z "${LAG_SEED:-}" ] || preload_laggard || return 1
 	cd "$T" || return 1
+}
+
+# Other users may be unable to enter the build directory, so they need a copy.
+preload_laggard() {
+	install -m 0644 "$TOOLS_DIR/.libs/laggard.so" "$T/.laggard.so" && export LD_PRELOAD=$T/.laggard.so
 }
 
 common_teardown() {
 	local code=0 word passed=() known=() ports=()
 
+	[ -z "${LAG_SEED:-}" ] || unset LD_PRELOAD
 	stop_all
 	[ -z "${BATS_TEST_COMPLETED:-}${BATS_TEST_SKIPPED:-}" ] || passed=(-c)
 	for word in "${BEFORE[@]}"; do known+=(-k "$word"); done
@@ -180,7 +195,7 @@ all_ready() {
 # The deadline allows for a JVM on a busy machine.
 start_master() {
 	launch_master "$@"
-	retry_until 120 master_settled && [ -z "$MASTER_EXIT" ]
+	retry_until 120 master_settled && [ -z "$MASTER_EXIT" ] && await_children "$MASTER"
 }
 
 start_master_unready() {
@@ -347,6 +362,64 @@ has_execed_or_ended() {
 
 await_exec() {
 	retry_until 20 has_execed_or_ended "$1"
+}
+
+# A master also inherits processes that its workers have abandoned. These may never call execve(), and a zombie
+# leader has no command line although its other threads are running.
+child_is_under_way() {
+	local stat='' fields program='' option=''
+
+	{ read -r stat < "/proc/$1/stat"; } 2> /dev/null || return 0
+	read -r -a fields <<< "${stat##*) }"
+	[ "${fields[0]}" != Z ] || return 0
+	if ((fields[6] & 0x40)); then
+		[[ $stat != "$1 (broodd) "* ]]
+		return
+	fi
+	{ read -r -d '' program && read -r -d '' option; } 2> /dev/null < "/proc/$1/cmdline" || true
+	((fields[23] != 0)) && [[ -n $program && "$program $option" != 'broodd --keeper' ]]
+}
+
+await_children() {
+	local pid children=()
+
+	{ read -r -a children < "/proc/$1/task/$1/children"; } 2> /dev/null || true
+	for pid in "${children[@]}"; do
+		retry_until 20 child_is_under_way "$pid" || return 1
+	done
+}
+
+# The mark is a time, because a new master numbers its events from 1 again. Once the master has answered the ping, it
+# has finished the turn in which it answered the previous command. Events have whole milliseconds, so the mark is the
+# start of the next one.
+mark_events() {
+	local ms
+
+	without_leak_check ctl ping > /dev/null 2>&1 || true
+	ms=$((${EPOCHREALTIME/[.,]/} / 1000 + 1))
+	read -r -t 0.001 _ <> "$T/.never" || true
+	TZ=UTC printf -v EVENT_MARK '%(%FT%T)T.%03dZ' $((ms / 1000)) $((ms % 1000))
+}
+
+has_event_since_mark() {
+	local line member pattern
+
+	while read -r line; do
+		for member in "event=$1" "${@:2}"; do
+			pattern="[{,]\"${member%%=*}\":\"?(${member#*=})\"?[,}]"
+			[[ $line =~ $pattern ]] || continue 2
+		done
+		return 0
+	done <<< "$(without_leak_check ctl events --json --since "$EVENT_MARK" 2> /dev/null)"
+	return 1
+}
+
+await_event() {
+	if [ -z "$EVENT_MARK" ]; then
+		echo "call mark_events before the action that causes $1" >&2
+		return 1
+	fi
+	retry_until 60 has_event_since_mark "$@"
 }
 
 get() {

@@ -157,6 +157,7 @@ long_plain_system_tests = \
 	tests/system/cli/errors.bats \
 	tests/system/cli/hints.bats \
 	tests/system/scenarios/teardown.bats \
+	tests/system/scenarios/races.bats \
 	tests/system/recipes/python.bats \
 	tests/system/sockets/own-address.bats \
 	tests/system/node/spares.bats \

@@ -201,9 +201,10 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 
 	rm "$file"
 	mkdir "$file"
+	mark_events
 	brood start
 	brood reload
-	retry_until 30 eval 'brood events --json | grep -q history_failed'
+	await_event history_failed
 	[ "$(summary)" = "start amber ok, reload amber ok" ]
 	rmdir "$file"
 	brood shutdown

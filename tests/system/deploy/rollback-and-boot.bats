@@ -306,8 +306,9 @@ boots_after_rollback() {
 	in_current deploy
 	brood shutdown --all
 	rm "$T/database"
+	mark_events
 	(cd / && brood start all) > "$T/boot" 2>&1 3>&- &
-	retry_until 20 sh -c 'brood events | grep -qE "next (start|attempt) in"'
+	await_event '.*' 'text=.*next (start|attempt) in.*'
 	touch "$T/database"
 	wait $! || true # on a busy machine it may have stopped waiting
 	retry_until 30 runs 3

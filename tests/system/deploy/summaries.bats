@@ -27,15 +27,11 @@ job() {
 	printf '%s\n' '[app:cleanup]' 'command = sh cleanup' "directory = $T/current" 'schedule = @yearly' "$@"
 }
 
-# has_events COUNT APP FILTER
-has_events() {
-	without_leak_check brood events "$2" --json | json_holds -s "map(select($3)) | length >= $1" > /dev/null
-}
-
 # deploy_slowly RELEASE: starts a deploy in which web is not ready until end_deploy is called
 deploy_slowly() {
 	echo "until [ -e $T/go ]; do sleep 0.1; done; echo >&3; exec sleep 600" > "releases/$1/web"
 	ln -sfn "releases/$1" current
+	mark_events
 	brood deploy > said 2>&1 3>&- &
 	DEPLOY=$!
 }
@@ -56,15 +52,15 @@ end_deploy() {
 		exit \$code
 	END
 	deploy_slowly 2
-	retry_until 60 has_events 2 web '.event == "worker_starting"'
-	starts=2
+	await_event worker_starting app=web
 	for how in 3 0 KILL 4; do
+		mark_events
 		if [ "$how" = KILL ]; then
 			brood kill jobs.0 KILL
 		else
 			echo "$how" > next && mv next code
 		fi
-		retry_until 60 has_events $((++starts)) jobs '.event == "worker_ready"'
+		await_event worker_ready app=jobs
 	done
 	end_deploy
 	[ "$(tail -1 said)" = "warning: jobs crashed 2 times during this deploy; see \`brood why jobs\`" ]
@@ -75,10 +71,11 @@ end_deploy() {
 	write_conf < <(app web 'ready_timeout = 10m'; app jobs 'after = web')
 	brood deploy
 	deploy_slowly 2
-	retry_until 60 has_events 2 web '.event == "worker_starting"'
-	for starts in 2 3; do
+	await_event worker_starting app=web
+	for _ in 1 2; do
+		mark_events
 		kill -KILL "$(brood pid jobs)"
-		retry_until 60 has_events $starts jobs '.event == "worker_ready"'
+		await_event worker_ready app=jobs
 	done
 	end_deploy
 	grep -q '^deploying release 2 to ' said
@@ -91,9 +88,10 @@ end_deploy() {
 	write_conf < <(app web 'handover = after' 'stop_timeout = 10m'; app jobs 'after = web')
 	brood deploy
 	deploy_slowly 2
-	retry_until 60 has_events 1 web '.event == "worker_draining" or .event == "worker_stopping"'
+	await_event 'worker_draining|worker_stopping' app=web
+	mark_events
 	kill -KILL "$(brood pid jobs)"
-	retry_until 60 has_events 2 jobs '.event == "worker_ready"'
+	await_event worker_ready app=jobs
 	end_deploy
 	run ! grep -E '(deploying|,) release 1' said
 }

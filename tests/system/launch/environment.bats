@@ -35,8 +35,9 @@ workers = 1
 listen = none
 ready = delay:50ms
 END
+	mark_events
 	start_master
-	retry_until 20 has_event signal_ignored
+	await_event signal_ignored app=web
 	ready_is 1
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -128,9 +129,10 @@ END
 	# shellcheck disable=SC2059
 	printf "${section}no_new_privs = yes\n[env:script]\nPATH = $T/bin\n" script "$T/start" >> "$T/apps"
 	write_conf < "$T/apps"
+	mark_events
 	start_master
 	for name in capable setuid calls script; do
-		retry_until 20 has_event privileges_denied $name
+		await_event privileges_denied app=$name
 	done
 	log_has 'allowed.*sudo: The'
 	run ! has_event privileges_denied allowed

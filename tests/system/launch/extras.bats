@@ -291,8 +291,9 @@ config_option() {
 @test "without the filter, a job with a port is told why a second worker fails" {
 	start_web -l none --set take=fds -- python3 app.py
 	retry_until 20 ask
+	mark_events
 	ctl scale --no-wait web 2
-	retry_until 20 eval 'ctl events | grep -q "cannot share without bind"'
+	await_event '.*' 'text=.*cannot share without bind.*'
 }
 
 # install_launcher PACKAGE: ./launch runs its arguments as a child.

@@ -304,8 +304,9 @@ is_watched() {
 	add_app web true "directory = app/data" "watch = *"
 	brood deploy
 	retry_until 20 is_watched
+	mark_events
 	plant_link
-	retry_until 20 events_have "refusing to follow the link $T/app/data"
+	await_event '.*' "text=.*refusing to follow the link $T/app/data.*"
 	run -1 events_have marker
 }
 
@@ -382,8 +383,9 @@ has_one_writer() {
 		"probe_interval = 300ms"
 	brood deploy
 	retry_until 20 test -e app/requests
+	mark_events
 	make_link $APP "$T/private/s" app/s
-	retry_until 20 events_have "cannot be recreated"
+	await_event '.*' 'text=.*cannot be recreated.*'
 	[ ! -e private/requests ]
 }
 

@@ -759,9 +759,9 @@ watch = *.js"
 	retry_until 20 count_is 1 "the new version .* for [0-9]*m" "$LOG"
 	[ "$(worker 1)" = "$other" ]
 	retry_until 20 ended "$replaced" # while it stands by, it would take its slot back
+	mark_events
 	kill -KILL "$(worker 0)"
-	has_failed() { ctl events --json | grep -q rollout_failed; }
-	retry_until 20 has_failed
+	await_event rollout_failed
 	[ "$(slot 0 .drained)" = true ]
 	ctl resume web
 	retry_until 20 app_runs 1

@@ -35,8 +35,9 @@ has_event() {
 @test "a worker that exits like a JVM has stopped, and its uptime is called that" {
 	need script
 	start_script 143
+	mark_events
 	ctl reload
-	retry_until 20 has_event '.clean and .version == "old" and .cause == "reload"'
+	await_event worker_exit clean=true version=old cause=reload
 	log_has 'exit 143 \(a normal stop; was up '
 	run -0 on_terminal stop a
 	[[ $output == *"  a.0  stopped (was up "* && $output != *"exit 143"* ]]
@@ -143,8 +144,9 @@ has_event() {
 @test "the demo's crash leaves last words" {
 	conf '[app:a]' "command = $top_builddir/brood-hello" "listen = 127.0.0.1:$PORT" 'workers = 1' 'limit_core = 0'
 	start_master
+	mark_events
 	run get /crash
-	retry_until 20 has_event '.event == "worker_exit"'
+	await_event worker_exit
 	[[ $(ctl why) == *"| Error: crashing on purpose"* ]]
 }
 
@@ -152,8 +154,9 @@ has_event() {
 	conf '[app:a]' 'command = sleep 1000' 'listen = none' 'workers = 1' '[app:job]' 'command = true' 'schedule = @yearly'
 	brood start -c "$CONF" 3>&-
 	[[ $(ctl why) != *killed* ]]
+	mark_events
 	kill -KILL "$(ctl pid)"
-	retry_until 30 has_event '.event == "master_adopts"'
+	await_event master_adopts
 	[[ $(ctl why) == *"the master (pid "*") was killed"* ]]
 	[[ $(ctl why a) == *"the master (pid "*") was killed"* ]]
 	ctl why a --json | python3 "$TESTS_DIR/lib/shapes.py" why

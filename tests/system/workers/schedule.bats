@@ -348,14 +348,6 @@ job_is() {
 	brood status report --json | json_holds ".apps[0].state == \"$1\""
 }
 
-has_event() {
-	[[ $(brood events --json) == *"\"$1\""* ]]
-}
-
-has_waited() {
-	[ "$(brood events --json | grep -c '"order_waiting"')" = "$1" ]
-}
-
 @test "a deploy that fails during a restart leaves a job scheduled, unless it was stopped" {
 	mkdir -p releases/{1,2}
 	ln -s releases/1 current
@@ -367,13 +359,14 @@ has_waited() {
 		> brood.conf
 	brood deploy
 	touch hold
+	mark_events
 	spawn brood restart
 	retry_until 20 test -e held
-	retry_until 20 has_waited 2 # the first deploy has made it wait too
+	await_event order_waiting
 	ln -sfn releases/2 current
 	brood deploy --no-wait
 	rm hold
-	retry_until 20 has_event deploy_failed
+	await_event deploy_failed
 	retry_until 20 job_is scheduled
 
 	brood stop report
