@@ -10,11 +10,14 @@ BATS_LOG_DRIVER = $(tap_driver)
 TAP_LOG_DRIVER = $(tap_driver)
 
 # bats runs under corral, which adopts what a test leaves behind and ends it.
-BATS_LOG_COMPILER = $(bats_filter) tests/lib/corral $(BATS)
+BATS_LOG_COMPILER = $(bats_filter) $(bats_lanes) tests/lib/corral $(BATS)
 if !HAVE_LLHTTP
 bats_filter = $(top_srcdir)/tests/portability/without-llhttp
 endif
 AM_BATS_LOG_FLAGS = --tap
+# These files have many tests that mostly wait.
+tests/system/switching/pm2.log tests/system/hosts/saved-instances.log: \
+	private bats_lanes = $(top_srcdir)/tests/lib/lanes 4
 TAP_LOG_COMPILER = $(SHELL)
 LOG_COMPILER = $(top_srcdir)/tests/lib/check-tap
 
@@ -50,7 +53,7 @@ LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/scenarios/load
 	tests/node/conformance.tap
 endif
 
-EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h \
+EXTRA_DIST += tests/README tests/lib/check-tap tests/lib/lanes tests/lib/link tests/unit/run_suite.h tests/unit/skip.h \
 	tests/unit/mark_points.h tests/unit/steady_clock.h tests/portability/without-llhttp
 include tests/lib/local.mk
 # The simulator takes longer than any unit test, so it starts before them.
@@ -85,6 +88,9 @@ SHORT_TESTS += $(UNIT_TESTS)
 TESTS = $(SHORT_TESTS)
 ALL_TESTS = $(LONG_TESTS) $(SHORT_TESTS)
 
+# These programs link only convenience libraries, and are never installed.
+$(UNIT_TESTS) $(FUZZ_TARGETS): private LIBTOOL = $(SHELL) $(top_srcdir)/tests/lib/link
+
 check-all:
 	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$$(ALL_TESTS)'
 .PHONY: check-all
@@ -102,8 +108,26 @@ needed_by_tests = $(filter $(UNIT_TESTS),$(TESTS)) \
 build-tests: config.h
 	$(MAKE) $(AM_MAKEFLAGS) config.h $(needed_by_tests)
 
+# These spend a long time waiting. They start first, or they would end a run on idle cores.
+first_tests = \
+	tests/system/switching/direct-node.bats \
+	tests/system/sockets/unix-servers.bats \
+	tests/system/deploy/project-walk.bats \
+	tests/system/deploy/refusals.bats \
+	tests/system/workers/jobs.bats \
+	tests/system/hosts/comeback.bats \
+	tests/system/health/health-checks.bats \
+	tests/system/monitoring/findings.bats \
+	tests/system/master/adoption.bats \
+	tests/system/launch/environment.bats \
+	tests/system/deploy/mode.bats \
+	tests/system/cli/event-codes.bats \
+	tests/unit/check_output \
+	tests/unit/check_http_writer
+
 check-only: build-tests
-	$(MAKE) $(AM_MAKEFLAGS) check-TESTS check_PROGRAMS= check_LTLIBRARIES=
+	$(MAKE) $(AM_MAKEFLAGS) check-TESTS check_PROGRAMS= check_LTLIBRARIES= \
+		TESTS='$(filter $(TESTS),$(first_tests)) $(filter-out $(first_tests),$(TESTS))'
 .PHONY: build-tests check-only
 
 # For a build with -fsanitize=thread: the tests of libbrood's tasks, threads and channels.
