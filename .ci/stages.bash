@@ -26,19 +26,26 @@ count() {
 	timed "$*" "$@" | tee -a "$scratch/counts"
 }
 
-# start_early COMMAND: starts that command of contrib/quickstart at the lowest priority, so that it uses the CPU time
-# that the tests leave idle.
+# start_early COMMAND [ARG...]: starts that command of contrib/quickstart at the lowest priority, so that it uses the CPU
+# time that the tests leave idle. If start_after is set, the command waits until "count" has printed a line that
+# matches it, or until "finish" needs the result.
 start_early() {
-	timed "$1" nice -n 19 contrib/quickstart "$1" > "$scratch/$1" 2>&1 &
+	{
+		until [ -z "${start_after:-}" ] || [ -e "$scratch/$1.due" ] || grep -q "$start_after" "$scratch/counts"; do
+			sleep 0.2
+		done
+		timed "$1" nice -n 19 contrib/quickstart "$@"
+	} > "$scratch/$1" 2>&1 &
 	background[$1]=$!
 }
 
-# finish COMMAND: prints the output of that command of contrib/quickstart, and returns its exit status. If it was not
-# started early, it runs now.
+# finish COMMAND [ARG...]: prints the output of that command of contrib/quickstart, and returns its exit status. If it
+# was not started early, it runs now.
 finish() {
 	local code=0
 
-	[ -n "${background[$1]:-}" ] || start_early "$1"
+	[ -n "${background[$1]:-}" ] || start_early "$@"
+	touch "$scratch/$1.due"
 	wait "${background[$1]}" || code=$?
 	unset "background[$1]"
 	cat "$scratch/$1"
@@ -49,6 +56,18 @@ begin_stage() {
 	[ -z "$stage" ] || durations+=("$(printf '%5d s  %s' $((SECONDS - stage_began)) "$stage")")
 	stage=$1 stage_began=$SECONDS
 	printf '\n==== %s (%d s)\n' "$1" "$SECONDS"
+}
+
+# The tests' port claims, npm and the JVM each keep a directory in /tmp, which outlives any one test.
+list_shared_directories() {
+	find /tmp "${TMPDIR:-/tmp}" -mindepth 1 -maxdepth 1 \
+		\( -name 'brood-ports-*' -o -name node-compile-cache -o -name 'hsperfdata_*' \) 2> /dev/null || :
+}
+
+# Directories that were there before this run may be in use by others.
+clean_tmp() {
+	list_shared_directories | grep -vxFf "$scratch/directories" | xargs -r -d '\n' rm -rf || :
+	rm -rf "$scratch"
 }
 
 # The last line has the totals, however the script ends.
@@ -63,7 +82,7 @@ conclude() {
 	grep -aE '^(FAIL|ERROR): ' "$scratch/counts" || :
 	awk '/^[0-9]+ passed, [0-9]+ failed/ { passed += $1; failed += $3 }
 		END { printf "%d passed, %d failed\n", passed, failed }' "$scratch/counts"
-	rm -rf "$scratch"
+	clean_tmp
 	exit $code
 }
 
@@ -90,6 +109,7 @@ run_stages() {
 	selected=" $* "
 	scratch=$(mktemp -d)
 	touch "$scratch/counts"
+	list_shared_directories > "$scratch/directories"
 	trap conclude EXIT
 	# Without these traps, a run that a signal ends would say that all has passed.
 	trap 'exit 129' HUP

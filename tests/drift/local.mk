@@ -6,7 +6,7 @@ short_drift_tests = tests/drift/verbs.tap tests/drift/sample.tap tests/drift/pro
 # The long ones compile or link a lot, or need clang, g++, git, mandoc, shellcheck, fish or zsh.
 long_drift_tests = tests/drift/layers.tap tests/drift/lint.tap tests/drift/libbrood.tap \
 	tests/drift/abi.tap tests/drift/tarball.tap tests/drift/web.tap tests/drift/ci.tap \
-	tests/drift/ignored.tap
+	tests/drift/ignored.tap tests/drift/lint-selection.tap
 SHORT_PLAIN_TESTS += $(short_drift_tests)
 LONG_PLAIN_TESTS += $(long_drift_tests)
 EXTRA_DIST += $(short_drift_tests) $(long_drift_tests) tests/drift/old-signals
