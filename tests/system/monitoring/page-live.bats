@@ -5,13 +5,13 @@ load ../../lib/common
 
 setup() {
 	common_setup
-	need chromium node
+	need chromium-headless-shell node
 	free_port
 	HTTP=$PORT
 	PICTURES=$top_builddir/tests/system/pages-live
 	mkdir -p "$PICTURES" tab
 	mkfifo tab/commands tab/answers
-	TMPDIR=$T spawn node "$TESTS_DIR/system/programs/tab.cjs" chromium "$T/tab"
+	TMPDIR=$T spawn node "$TESTS_DIR/system/programs/tab.cjs" chromium-headless-shell "$T/tab"
 	BROWSER=$SPAWNED
 }
 

@@ -4,10 +4,17 @@ load ../../lib/common
 
 setup() {
 	common_setup
+	need chromium-headless-shell node
 	WEB=$PORT
 	free_port
 	HTTP=$PORT
 	PICTURES=$top_builddir/tests/system/pages
+}
+
+# look DIR: opens the page, keeps its pictures in DIR, and saves what the browser saw. See programs/look.cjs.
+look() {
+	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium-headless-shell "http://127.0.0.1:$HTTP/" "$1" \
+		"$(mktemp -d "$T/profile.XXXXXX")" > "$T/seen"
 }
 
 # seen FILTER [JQ-ARG...]: what the filter says of what the browser saw
@@ -16,7 +23,6 @@ seen() {
 }
 
 @test "the page shows apps, and what they wrote as text, at three sizes by day and by night" {
-	need chromium node
 	write_conf << END
 [app:web]
 command = brood-hello
@@ -50,8 +56,7 @@ END
 	[[ $(ctl status web) == *"canary for another "* ]]
 	rm -rf "$PICTURES"
 	mkdir -p "$PICTURES"
-	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" "$PICTURES" \
-		"$T/profile" > "$T/seen"
+	look "$PICTURES"
 	stop_master
 	retry_until 60 nothing_left
 	[ "$(seen '.views | length')" = 6 ]
@@ -72,7 +77,6 @@ END
 }
 
 @test "the page of a stalled app leads with the blocked function, and its plots share a time axis" {
-	need chromium node
 	write_conf << END
 [app:web]
 command = node $TESTS_DIR/system/programs/hang/app.js
@@ -99,8 +103,7 @@ END
 	get /spin "$WEB"
 	retry_until 60 page_has '.apps[0].slots[0].worker | .blocked_in and .beat.lag_us >= 1e6'
 	mkdir -p "$PICTURES-stalled"
-	SIZES=phone,desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium \
-		"http://127.0.0.1:$HTTP/" "$PICTURES-stalled" "$T/profile" > "$T/seen"
+	SIZES=phone,desktop look "$PICTURES-stalled"
 	stop_master
 	retry_until 60 nothing_left
 	[ "$(seen '[.views[] | select(.fits and (.axes | unique | length == 1))] | length')" = 2 ]
@@ -112,7 +115,6 @@ END
 }
 
 @test "the page names a refused release, calls a job running, and explains its short history" {
-	need chromium node
 	mkdir -p releases/{1,2} pictures
 	echo 'echo >&9; exec sleep 1000' > releases/1/app.sh
 	echo 'exit 1' > releases/2/app.sh
@@ -125,8 +127,7 @@ END
 	run -1 ctl deploy a
 	# A job is "starting" at first, and brood-httpd's copy of the status may be a second old.
 	retry_until 20 page_has '.apps[0].rejected_release and [.apps[].state] == ["ready", "ready"]'
-	SIZES=desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" \
-		pictures "$T/profile" > "$T/seen"
+	SIZES=desktop look pictures
 	stop_master
 	retry_until 60 nothing_left
 	[[ $(seen '.views[0].text') == *"Refused release 2: a.0: exit 1"* ]]
@@ -157,7 +158,6 @@ is_given_up() {
 }
 
 @test "the page reports a failed migration, and does not blame the app that serves" {
-	need chromium node
 	write_conf << END
 [app:migrate]
 command = test ! -e broken
@@ -174,8 +174,7 @@ END
 	touch broken
 	ctl restart migrate || true
 	retry_until 20 page_has '.apps[0].state == "failed"'
-	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" "$T" \
-		"$T/profile" > "$T/seen"
+	look "$T"
 	stop_master
 	retry_until 60 nothing_left
 	[ "$(seen '.views[0].title')" = "(!) brood on $(uname -n) – brood" ]
@@ -186,12 +185,10 @@ END
 # look_once NAME: keeps one picture of the page under that name
 look_once() {
 	mkdir -p "$PICTURES-$1"
-	SIZES=desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" \
-		"$PICTURES-$1" "$T/profile-$1" > "$T/seen"
+	SIZES=desktop look "$PICTURES-$1"
 }
 
 @test "the headline reports a failed deploy and a rejected release, and blames a job only for a failed run" {
-	need chromium node
 	mkdir -p releases/{1,'<img src=x>'}
 	echo 'exec brood-hello' > releases/1/web.sh
 	echo 'exit 1' > 'releases/<img src=x>/web.sh'
@@ -234,7 +231,6 @@ END
 }
 
 @test "the page leads with the findings, as text, and gets no request's path" {
-	need chromium node
 	write_conf << END
 [app:shop]
 command = node $TESTS_DIR/system/programs/failing.cjs
@@ -265,8 +261,7 @@ END
 		[[ $output == *shop* && $output != *private-* ]]
 	done
 	mkdir -p "$PICTURES-findings"
-	SIZES=phone,desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium \
-		"http://127.0.0.1:$HTTP/" "$PICTURES-findings" "$T/profile" > "$T/seen"
+	SIZES=phone,desktop look "$PICTURES-findings"
 	stop_master
 	retry_until 60 nothing_left
 	[ "$(seen '[.views[] | select(.fits and .foreign == 0)] | length')" = 2 ]

@@ -1,6 +1,7 @@
 /*
  * Runs a headless Chromium, and speaks the DevTools protocol to it over a pipe. The browser's other processes end
- * soon after it, and may write to its profile until then.
+ * soon after it, and may write to its profile until then. Use chromium-headless-shell, which starts with a quarter
+ * of the CPU time that the whole browser needs.
  */
 "use strict";
 const {spawn} = require("node:child_process");
