@@ -5,13 +5,14 @@ load ../../lib/common
 
 setup() {
 	common_setup
-	unset CI QUICKSTART_RESTRICTED QUICKSTART_TESTS MAKEFLAGS MAKELEVEL
+	unset CI QUICKSTART_JQ QUICKSTART_RESTRICTED QUICKSTART_TESTS MAKEFLAGS MAKELEVEL
 	install -D "$top_srcdir/contrib/quickstart" tree/contrib/quickstart
 	mkdir bin
 	PATH=$T/bin:$PATH
 	stub id 'echo 0'
 	stub dpkg-query true
 	stub apt-cache true
+	stub micromamba false
 	stub apt-get "echo \"\$*\" | tee -a $T/apt-calls"
 }
 
@@ -182,4 +183,105 @@ suite_skips() {
 	touch tree/NEWS tree/configure.ac tree/src/build-commit
 	tree/contrib/quickstart package
 	[[ $(< flags) == 'unset|'* ]]
+}
+
+# tests_get_jq VERSION
+tests_get_jq() {
+	tree/contrib/quickstart check
+	[ "$(< tree/build/jq-version)" = "$1" ]
+}
+
+@test "the tests get a faster jq if micromamba can fetch one, and otherwise the system's" {
+	need make
+	suite_skips 'unavailable: root'
+	sed -i '/^check-only/s/$/; jq --version > jq-version/' tree/build/Makefile
+	stub jq 'echo jq-1.6'
+	tests_get_jq jq-1.6
+	stub fetched 'echo jq-1.8.2'
+	stub micromamba "install -D $T/bin/fetched \"\$5/bin/jq\""
+	tests_get_jq jq-1.8.2
+	PATH=$T/tree/build/tools/bin:$PATH tests_get_jq jq-1.8.2
+	QUICKSTART_JQ=jq tests_get_jq jq-1.6
+	stub jq 'echo jq-1.7'
+	tests_get_jq jq-1.7
+}
+
+# compiler NAME VERSION: a stand-in that claims to be that version of gcc or clang, in the directory bin or $INTO
+compiler() {
+	local macros="-D__GNUC__=$2"
+
+	[[ $1 != clang* ]] || macros="-D__GNUC__=4 -D__clang_major__=$2"
+	stub "$1" "PATH='${PATH#*:}' exec $REAL_CC -undef -U__GNUC__ -U__clang_major__ $macros \"\$@\""
+	[ -z "${INTO:-}" ] || mv "bin/$1" "$INTO"
+}
+
+# Leaves only stand-ins in bin. The package manager can install what is in the directory "available".
+set_up_old_system() {
+	local tool
+
+	REAL_CC=${CC:-cc}
+	unset CC
+	for tool in cat cp dirname env find grep mkdir nproc realpath sed sleep tail uname; do
+		ln -s "$(command -v $tool)" bin/
+	done
+	mkdir available
+	touch tree/Makefile.in
+	stub configure "echo \"\${CC-default}\" > $T/compiler; exit 1"
+	mv bin/configure tree
+	stub apt-cache "[ \"\$2\" != clang-22 ] || [ -e $T/available/clang-22 ]"
+	stub apt-get "echo \"\$*\" >> $T/apt-calls; case \$* in *install*clang-22) cp $T/available/clang-22 $T/bin ;; esac"
+	compiler gcc 12
+	compiler clang 14
+}
+
+# try_to_run [VARIABLE=VALUE...]: stops in configure at the latest
+try_to_run() {
+	rm -f compiler
+	run -1 env PATH="$T/bin" "$@" tree/contrib/quickstart run
+}
+
+@test "a compiler that is too old gives way to gcc-16 or clang-22, unless the user has named it" {
+	set_up_old_system
+	compiler clang-22 22
+	try_to_run
+	[[ $(< compiler) == clang-22 && $output == *"uses clang-22"* ]]
+	compiler gcc-16 16
+	try_to_run
+	[ "$(< compiler)" = gcc-16 ]
+	try_to_run CC=gcc
+	[ "$(< compiler)" = gcc ]
+	compiler gcc 17
+	try_to_run
+	[ "$(< compiler)" = default ]
+	run -1 grep clang apt-calls
+	grep -F -- "$(grep -o '#if __GNUC__.*' "$top_srcdir/m4/brood.m4")'" tree/contrib/quickstart
+}
+
+@test "without a recent compiler, clang-22 is installed, and a user who cannot install it gets the command" {
+	set_up_old_system
+	INTO=available compiler clang-22 22
+	try_to_run
+	[ "$(< compiler)" = clang-22 ]
+	[ "$(grep -c update apt-calls)" = 1 ]
+
+	rm bin/{clang-22,apt-get}
+	stub rpm true
+	for row in 'dnf install -y /usr/bin/clang-22' 'apk add --no-cache clang22'; do
+		stub "${row%% *}" "[ \"\$*\" != '${row#* }' ] || cp $T/available/clang-22 $T/bin"
+		stub id 'echo 1000'
+		try_to_run
+		[[ $output == *"as root"*"  $row"* && ! -e compiler ]]
+		stub id 'echo 0'
+		try_to_run
+		[ "$(< compiler)" = clang-22 ]
+		rm bin/clang-22 "bin/${row%% *}"
+	done
+}
+
+@test "if the distribution has no recent compiler, the advice names none of its packages" {
+	set_up_old_system
+	try_to_run
+	[[ $output == *"micromamba create "* && $output != *apt-get* && ! -e compiler ]]
+	[[ ${lines[-1]} == '  CC="'*'" tree/contrib/quickstart run' ]]
+	run -1 grep clang apt-calls
 }
