@@ -308,6 +308,38 @@ START_TEST(what_an_old_master_left_out_keeps_its_old_default)
 }
 END_TEST
 
+static void
+expect_hold(const char *stored, bool holds)
+{
+	struct str text = {0};
+
+	str_add(&text, stored);
+	for (int round = 0; round < 2; round++) {
+		const struct conf_source source = {
+		    .path = "old", .label = "old", .printed = str_text(&text)};
+		struct conf_errors errs = {0};
+		struct conf *c = NULL;
+
+		ck_assert_int_eq(conf_load(&source, &c, &errs), 0);
+		ck_assert_int_eq(c->apps[0]->hold_unix_socket, holds);
+		str_reset(&text);
+		conf_print(c, false, true, &text);
+		conf_unref(c);
+	}
+	ck_assert_int_eq(strstr(text.data, "hold_unix_socket = yes") != NULL, holds);
+	str_free(&text);
+}
+
+START_TEST(a_supervisord_program_that_was_translated_earlier_keeps_its_socket_held)
+{
+	expect_hold("[app:web]\ncommand = a\n[env:web]\nSUPERVISOR_ENABLED = 1\n", true);
+	expect_hold(
+	    "[app:web]\ncommand = a\nhold_unix_socket = no\n[env:web]\nSUPERVISOR_ENABLED = 1\n",
+	    false);
+	expect_hold("[app:web]\ncommand = a\nhandover = after\n", false);
+}
+END_TEST
+
 /* What 0.9.1 has stored, the file that is read after the upgrade, and the keys that differ. */
 static const struct {
 	const char *stored, *file, *differing;
@@ -716,6 +748,7 @@ main(void)
 	const TTest *const tests[] = {what_needs_a_steered_address_prints_back,
 	    every_setting_of_a_known_server_prints_back,
 	    what_an_old_master_left_out_keeps_its_old_default,
+	    a_supervisord_program_that_was_translated_earlier_keeps_its_socket_held,
 	    any_mixture_of_keys_prints_back, values_of_any_bytes_arrive_and_print_back,
 	    substituted_values_are_shown_by_name,
 	    secrets_are_not_shown, the_sample_loads_also_with_every_key_turned_on,

@@ -72,6 +72,62 @@ fail_for(uint64_t us, int code)
 	}
 }
 
+static void
+meets_socket_file(worker_id w)
+{
+	struct event ev = {.kind = EVENT_EXITED, .worker = w};
+
+	ev.exited.end.code = 1;
+	ev.exited.met_socket_file = true;
+	take(&ev);
+}
+
+/* _i: the second try fails too. */
+START_TEST(a_successor_that_met_a_socket_file_gets_a_second_try)
+{
+	worker_id old;
+
+	conf.handover = HANDOVER_AFTER;
+	start(1);
+	old = next_worker();
+	gets_ready(old, READY_BY_NOTIFY);
+	configure_as((struct core_target){.workers = 1}, 1, 9);
+	exited(old, 0, 0);
+	meets_socket_file(next_worker());
+	ck_assert_int_eq(core->apps->rollout.state, ROLLOUT_FORWARD);
+	ck_assert_ptr_nonnull(slot()->current);
+	if (_i) {
+		exited(next_worker(), 1, 0);
+		ck_assert_int_ne(core->apps->rollout.state, ROLLOUT_FORWARD);
+		ck_assert_ptr_eq(slot()->generation->launch, &cookies[0]);
+	} else {
+		gets_ready(next_worker(), READY_BY_NOTIFY);
+		ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+	}
+}
+END_TEST
+
+START_TEST(a_socket_file_does_not_speed_up_a_crash_loop)
+{
+	start(1);
+	serve_and_exit(60 * SEC, 1);
+	meets_socket_file(next_worker());
+	ck_assert_ptr_nonnull(slot()->current);
+	exited(next_worker(), 1, 0);
+	meets_socket_file(next_worker());
+	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+}
+END_TEST
+
+START_TEST(a_socket_file_does_not_make_a_job_run_twice)
+{
+	conf.restart = RESTART_NEVER;
+	start(1);
+	meets_socket_file(next_worker());
+	ck_assert_ptr_null(slot()->current);
+}
+END_TEST
+
 START_TEST(a_day_of_failures_costs_one_start_a_minute_and_one_report)
 {
 	static const int codes[] = {1, 125, 126, 127};
@@ -274,6 +330,9 @@ add_tests(TCase *t)
 {
 	tcase_add_loop_test(t, a_day_of_failures_costs_one_start_a_minute_and_one_report, 0, 4);
 	tcase_add_loop_test(t, a_setting_still_gives_up, 0, 4);
+	tcase_add_loop_test(t, a_successor_that_met_a_socket_file_gets_a_second_try, 0, 2);
+	tcase_add_test(t, a_socket_file_does_not_speed_up_a_crash_loop);
+	tcase_add_test(t, a_socket_file_does_not_make_a_job_run_twice);
 	tcase_add_test(t, a_typed_start_fails_at_once_and_the_slot_keeps_trying);
 	tcase_add_loop_test(
 	    t, a_master_in_which_nothing_serves_stays_only_if_nothing_would_restart_it, 0, 6);

@@ -912,6 +912,19 @@ draft_render_variables(const struct draft_app *app, struct str *out)
 	add_lines(app->env, app->env_len, out);
 }
 
+void
+draft_render_identity(const struct draft_app *app, struct str *out)
+{
+	for (size_t i = 0; i < app->lines_len; i++) {
+		const char *key = app->lines[i].key, *value = str_text(&app->lines[i].value);
+
+		/* Every program gets this setting, and the hashes of 0.10.0 do not cover it. */
+		if (strcmp(key, "hold_unix_socket") != 0 || strcmp(value, "yes") != 0)
+			str_addf(out, "%s = %s\n", key, value);
+	}
+	draft_render_variables(app, out);
+}
+
 static void
 add_remarks(const struct draft *d, const struct draft_app *app, struct str *out)
 {

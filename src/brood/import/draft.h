@@ -138,6 +138,8 @@ bool draft_is_value(const char *text, size_t len);
 /* Append the entries of [app:NAME] or [master], and those of [env:NAME], without comments. */
 void draft_render_keys(const struct draft_app *app, struct str *out);
 void draft_render_variables(const struct draft_app *app, struct str *out);
+/* Appends text whose hash tells whether a supervisord program has changed. Instances store that hash. */
+void draft_render_identity(const struct draft_app *app, struct str *out);
 /* The whole file. 0, -ENOMEM, or -E2BIG: larger than broodd reads. */
 int draft_render(const struct draft *d, struct str *out);
 

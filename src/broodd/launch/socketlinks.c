@@ -338,7 +338,7 @@ socketlinks_follow(const struct loop *l, struct listener *ls)
 	const struct launch *la;
 	bool may_link;
 
-	if (!socketlinks_find_link(l, ls, link) || !place_in(link, ls, path))
+	if (ls->is_vacated || !socketlinks_find_link(l, ls, link) || !place_in(link, ls, path))
 		return;
 	la = find_launch(l, ls);
 	may_link = realpath(link, target) && !is_empty(target);
@@ -367,7 +367,8 @@ socketlinks_enter(const struct loop *l, const struct launch *la)
 
 		if (own && is_claimed(l, own, ls, la->release->root))
 			withdraw(l, ls, la->release->root);
-		else if (is_followed_by(ls, la) && place_in(la->release->root, ls, path))
+		else if (is_followed_by(ls, la) && !ls->is_vacated &&
+		         place_in(la->release->root, ls, path))
 			(void)link_to(l, la, ls, path); /* the worker may not need it there */
 	}
 }

@@ -28,7 +28,7 @@ void socketlinks_note(struct loop *l, const struct launch *la, size_t i);
  * not follow one. */
 bool socketlinks_find_link(const struct loop *l, const struct listener *ls, char ret[PATH_MAX]);
 /* Links the file into the release that the link leads to now, and updates ls->path. Does nothing if
- * ls follows no link. */
+ * ls follows no link, or is vacated. */
 void socketlinks_follow(const struct loop *l, struct listener *ls);
 /* Links the files of the app's sockets into the release of la, whose worker is about to start. A file that would be
  * in the way of its program is taken out. */

@@ -41,6 +41,7 @@
 #include "broodd/worker/appcommand.h"
 #include "broodd/worker/channel.h"
 #include "broodd/intercept/bindings.h"
+#include "broodd/intercept/unixserver.h"
 #include "broodd/worker/ports.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"
@@ -537,6 +538,7 @@ tell_core(struct proc *p)
 	add_oom_kills(p, &ev);
 	ev.exited.end = p->end;
 	ev.exited.port_taken = p->port_taken;
+	ev.exited.met_socket_file = unixserver_on_exit(p);
 	ev.exited.left = strays_count(p, &ev.exited.left_lives) + (p->stop_command && p->remains);
 	loop_step(p->loop, &ev);
 	/* Clients may wait for the next worker, and nobody waits until this one is tidied away. After many deaths

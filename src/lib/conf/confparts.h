@@ -259,6 +259,8 @@ void mode_note_choices(const struct load *l, struct conf_app *app);
 const char *olddefaults_get(const struct conf_app *app, const struct key *key);
 /* Gives the keys that are not written their old defaults. */
 void olddefaults_set(struct load *l, struct conf_app *app);
+/* Sets hold_unix_socket for a supervisord program that was translated without it. Call this after [env] is read. */
+void olddefaults_migrate_hold(struct conf_app *app);
 /* Returns true if the key's default has changed, and a stored app has this value whether it was written or not. */
 bool olddefaults_may_be_default(const struct conf_app *app, const struct key *key, const char *value);
 /* Returns the part of a printed value that 0.9.1 has printed for it, such as WEB_CONCURRENCY's number alone. */

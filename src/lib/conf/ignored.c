@@ -50,6 +50,8 @@ find_need(const struct conf *c, const struct conf_app *app, const char *key, boo
 	if (strcmp(key, "sockets") == 0 && app->sockets == SOCKETS_PAIRS &&
 	    socket_plan_topology(app) != TOPOLOGY_PAIRED)
 		return "balance=even or balance=cpu";
+	if (strcmp(key, "hold_unix_socket") == 0 && app->hold_unix_socket && app->one_worker)
+		return "mode=cluster and handover=after";
 	return NULL;
 }
 

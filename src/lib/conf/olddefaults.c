@@ -54,6 +54,17 @@ olddefaults_set(struct load *l, struct conf_app *app)
 	}
 }
 
+/* In the text of 0.10.0, this variable stands for the key. That text is in snapshots, in saved instances and releases,
+ * and in the files that `brood import` wrote. */
+void
+olddefaults_migrate_hold(struct conf_app *app)
+{
+	if (app_has_key(app, "hold_unix_socket"))
+		return;
+	for (size_t i = 0; i < app->env_len; i++)
+		app->hold_unix_socket |= strcmp(app->env[i].name, "SUPERVISOR_ENABLED") == 0;
+}
+
 /* With listen = none, the default of `workers` is printed as the number that it stands for. */
 static bool
 is_portless_default(const struct conf_app *app, const struct key *key, const char *value)

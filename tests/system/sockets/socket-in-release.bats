@@ -295,3 +295,17 @@ make_jealous() {
 	answers_with 2
 	ctl shutdown
 }
+
+@test "a stop-first program that refuses an existing file keeps its socket through a deploy and a rollback" {
+	sed -i '1i import os, sys; assert not os.path.exists(sys.argv[1])' app.py
+	configure "python3 app.py $SOCKET" 'handover = after' 'hold_unix_socket = yes'
+	sed -i 's/workers = 2/workers = 1/' brood.conf
+	deploy_release 1
+	inode=$(socket_inode)
+	deploy_release 2
+	answers_with 2
+	ctl rollback
+	retry_until 20 answers_with 1
+	[ "$(socket_inode)" = "$inode" ]
+	ctl shutdown
+}

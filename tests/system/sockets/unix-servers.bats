@@ -124,6 +124,75 @@ END
 	done
 }
 
+@test "a supervisord program may refuse a path that exists, and its waiting clients are served" {
+	sed -i '0,/os.unlink(path)/s//sys.exit("the path exists")/' app.py
+	sed -i '1a import time\nopen("loading", "w").close()\nwhile os.path.exists("hold"): time.sleep(0.02)' app.py
+	printf '[program:web]\ncommand=python3 app.py\ndirectory=%s\nstartretries=0\n' "$T" > supervisord.conf
+	brood apply supervisord.conf
+	retry_until 20 is_served
+	for command in reload restart 'kill web.0 KILL'; do
+		old=$(ask)
+		# shellcheck disable=SC2086 # several words
+		ctl $command
+		retry_until 20 ended "$old"
+		retry_until 20 is_served
+	done
+	rm loading
+	touch hold
+	ctl reload --no-wait
+	retry_until 20 test -e loading
+	retry_until 20 test -S app.sock
+	python3 - <<- 'END'
+		import os, socket
+		client = socket.socket(socket.AF_UNIX)
+		client.settimeout(30)
+		client.connect("app.sock")
+		client.sendall(b"GET / HTTP/1.0\r\n\r\n")
+		os.unlink("hold")
+		assert b" 200 " in client.recv(99)
+	END
+	ctl shutdown
+	[ -z "$(find . -maxdepth 1 -type s)" ]
+}
+
+@test "such a program may also have a socket for each of its processes" {
+	sed -i -e '0,/os.unlink(path)/s//sys.exit("the path exists")/' -e 's/"app.sock"/sys.argv[1]/' app.py
+	printf '%s\n' '[program:web]' 'command=python3 app.py %(process_num)d.sock' "directory=$T" numprocs=2 \
+		'process_name=web%(process_num)d' > supervisord.conf
+	brood apply supervisord.conf
+	retry_until 20 test -S .0.sock.brood -a -S .1.sock.brood
+	for command in reload restart; do
+		ctl "$command"
+		for slot in 0 1; do
+			ln -sf "$slot.sock" app.sock
+			retry_until 20 is_served
+		done
+	done
+	ctl shutdown
+}
+
+@test "a program that waits for its held file to go away comes back after its reload has timed out" {
+	sed -i '0,/os.unlink(path)/s//while os.path.exists(path): select.select([], [], [], 0.05)/' app.py
+	start_app -n 1 --set handover=after --set hold_unix_socket=yes
+	retry_until 20 is_served
+	run -1 ctl reload web --set ready_timeout=1s
+	retry_until 30 is_served
+	ctl shutdown
+}
+
+@test "a program that tests whether its socket answers comes back after failed starts" {
+	touch jealous
+	sed -i '1a if os.path.exists("broken"): open("failures", "a").write("x\\n"); sys.exit(1)' app.py
+	start_app -n 1
+	touch broken failures
+	ctl kill web.0 KILL
+	retry_until 20 eval '[ "$(wc -l < failures)" -ge 3 ]'
+	[ -S app.sock ]
+	rm broken
+	retry_until 30 is_served
+	ctl shutdown
+}
+
 @test "a deleted socket file comes back, also after an upgrade and with its spare link gone" {
 	start_app
 	before=$(pids)
@@ -295,7 +364,7 @@ END
 	for command in "--set node_primary=yes -- node app.js" "-- ./start"; do
 		rm -f started finished
 		# shellcheck disable=SC2086
-		start_busy_node --set handover=after -e SUPERVISOR_ENABLED=1 $command
+		start_busy_node --set handover=after --set hold_unix_socket=yes $command
 		ctl reload web
 		retry_until 60 left_all
 		touch finished
@@ -576,6 +645,43 @@ END
 
 @test "a Node.js app may also delete a socket file that listen names" {
 	survives_own_unlink -l "unix:$T/app.sock"
+}
+
+# survives_checked_unlink ARGUMENT...
+survives_checked_unlink() {
+	local command old
+
+	need node
+	cat > app.js << 'END'
+const fs = require("fs"), path = `${__dirname}/app.sock`;
+fs.rmSync(path, {force: true});
+if (fs.existsSync(path)) throw new Error("cannot delete the file");
+require("http").createServer((q, r) => r.end(`${process.pid}`)).listen(path);
+END
+	brood start -a web "$@"
+	for command in 'kill web.0 KILL' restart; do
+		retry_until 20 is_served
+		old=$(ask)
+		# shellcheck disable=SC2086 # several words
+		ctl $command
+		retry_until 20 ended "$old"
+	done
+	retry_until 20 is_served
+	rm app.sock
+	retry_until 20 is_served
+	ctl shutdown
+}
+
+@test "a Node.js app that checks that it has deleted its socket file survives a crash and a restart" {
+	survives_checked_unlink -n 1 app.js
+}
+
+@test "so does one whose socket is named by listen" {
+	survives_checked_unlink -n 1 -l "unix:$T/app.sock" app.js
+}
+
+@test "so does a single one" {
+	survives_checked_unlink --single app.js
 }
 
 @test "a Node.js app loses no client in a reload, however it deletes its socket file as it starts or leaves" {
