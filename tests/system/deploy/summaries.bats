@@ -136,7 +136,8 @@ end_deploy() {
 
 @test "the last line of a failed deploy leaves out a job that is running" {
 	echo 'exec sleep 600' > releases/1/cleanup
-	write_conf < <(app web; job 'ready = fd:3' 'ready_timeout = 10m')
+	# Otherwise the old worker stops first, and its replacement may still be starting when the deploy fails.
+	write_conf < <(app web 'handover = beside'; job 'ready = fd:3' 'ready_timeout = 10m')
 	brood deploy
 	brood run-now --no-wait cleanup
 	echo 'exit 3' > releases/2/web
