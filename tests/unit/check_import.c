@@ -811,7 +811,13 @@ static const struct {
         "!restart_limit = 10/3m\nstart_period = 1s\nstart_retries = 9\nnotes 0"},
     {"script: 'server.js', max_restarts: 10, autorestart: false", "!start_period = 1s"},
     {"script: 'server.js', max_restarts: 99999", "restart_limit = none"},
-    {"script: 'server.js', max_restarts: 0", "!restart = never\ncrash_limit = 1/1s"},
+    {"script: 'server.js', max_restarts: 0", "!restart = never\n!crash_limit = 1/1s\nnotes 0"},
+    {"script: 'server.js', max_restarts: '0'", "!restart = never\ncrash_limit = 1/1s"},
+    {"script: 'server.js', maxRestarts: 0", "crash_limit = 1/1s"},
+    {"script: 'server.js', max_restarts: 0, maxRestarts: 3", "start_retries = 2"},
+    {"script: 'server.js', stop_exit_codes: 0", "!no_restart_codes = 0"},
+    {"script: 'server.js', stop_exit_codes: [0]", "no_restart_codes = 0"},
+    {"script: 'server.js', min_uptime: 0", "!ready = uptime:1s"},
     {"script: 'server.js', restart_delay: 4000",
         "restart_delay = 4s\nrestart_delay_max = 4s\ncrash_burst = 0\nrestart_limit = none"},
     {"script: 'server.js', restart_delay: 4000, min_uptime: 5000",
@@ -1466,6 +1472,9 @@ START_TEST(processes_that_pm2_saved_are_apps)
 	    NULL,
 	    "schedule = 0 3 * * *\n!autostart = no\nlog = file:/var/log/job.log\nPORT = 3000\n"
 	    "CACHE = false\nnote env\nnote log_type\nnote novel\nnote cron_restart\nnotes 4");
+	/* PM2 saves `stop_exit_codes: [0]` as a number, and drops no 0 when it restores that. */
+	expect("pm2", "[{name: 'a', pm_exec_path: '/srv/app/a.js', stop_exit_codes: 0, max_restarts: 0}]",
+	    NULL, "no_restart_codes = 0\ncrash_limit = 1/1s");
 	expect("pm2", "{script: 'a.js', kill_timeout: 'soon', ignore_watch: ['x']}", NULL,
 	    "note kill_timeout\nnote ignore_watch");
 }

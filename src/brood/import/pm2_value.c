@@ -148,27 +148,40 @@ pm2_find_key(const char *name)
 	return NULL;
 }
 
+/* PM2 tries a key's names in turn until a value is true, and the last name is the one in camelCase. So it drops
+ * `max_restarts: 0`, but keeps `maxRestarts: 0` and `instances: 0`. */
+static bool
+keeps_false_value(const struct pm2 *p, const struct pm2_key *k, const char *member)
+{
+	/* PM2 restores a dump without reading it again. */
+	if (p->is_dump)
+		return true;
+	return strchr(k->name, '_') ? is_camel_of(k->name, member) : strcmp(k->name, member) == 0;
+}
+
 /* The value that counts, and the name under which it stands. */
 const json_t *
 pm2_get_named(const struct pm2 *p, const char *name, const char **ret_name)
 {
 	const struct pm2_key *k = pm2_find_key(name);
-	const json_t *v = json_object_get(p->app, name), *other;
+	const json_t *v = json_object_get(p->app, name);
 	const char *member;
-	json_t *any;
+	json_t *other;
 
 	*ret_name = name;
 	if (!k || pm2_is_true(v))
 		return v;
-	json_object_foreach((json_t *)p->app, member, any)
+	v = NULL;
+	json_object_foreach((json_t *)p->app, member, other)
 	{
-		other = any;
-		if (is_called(k, member) && (pm2_is_true(other) || !pm2_is_given(v))) {
+		if (!is_called(k, member))
+			continue;
+		if (pm2_is_true(other) || (!pm2_is_given(v) && keeps_false_value(p, k, member))) {
 			*ret_name = member;
 			v = other;
-			if (pm2_is_true(v))
-				break;
 		}
+		if (pm2_is_true(v))
+			break;
 	}
 	return v;
 }
