@@ -29,7 +29,6 @@
  * port is ready after one second, so its start ends without that line. */
 #define PATIENCE_US 1500000
 #define LONG_WAIT_US 10000000 /* the same in a log that shows outcomes only */
-#define REASON_WAIT_US 3000000 /* the same in such a log, if the master has given a reason */
 #define IDLE_POLL_MS 250
 #define PORT_WAIT_US 4000000 /* a start that took longer has waited for a port */
 #define HELD_MAX 16
@@ -439,13 +438,10 @@ int
 progress_idle(void *arg)
 {
 	struct progress *p = arg;
-	uint64_t patience_us = PATIENCE_US;
 
 	if (!p || p->cli->json || p->step_speaks)
 		return -1;
-	if (p->is_log)
-		patience_us = find_explained(p) ? REASON_WAIT_US : LONG_WAIT_US;
-	if (clock_now_us() >= p->heard_us + patience_us)
+	if (clock_now_us() >= p->heard_us + (p->is_log ? LONG_WAIT_US : PATIENCE_US))
 		show_wait(p);
 	return IDLE_POLL_MS;
 }

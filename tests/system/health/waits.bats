@@ -37,9 +37,13 @@ count_waits_of_boot() {
 	grep -c 'may still open a port' "$BROOD_STATE_DIR/job.log" || true
 }
 
-@test "a start says that it is waiting for a port, and a boot of the same code does not wait again" {
+@test "only the log mentions a short wait for a port, and a boot of the same code does not wait again" {
+	local began=$SECONDS
+
 	start_job 4s
-	[[ $output == *'waiting for job.0 to become ready; job.0 is not ready yet: it '* ]]
+	grep -q 'job\.0 .*not ready yet: it may still open a port' "$BROOD_STATE_DIR/job.log"
+	# A slow machine may stretch the wait beyond ten seconds.
+	((SECONDS - began >= 10)) || [[ $output != *'waiting for'* ]]
 	[ "$(count_waits_of_boot)" = 0 ]
 }
 
