@@ -18,6 +18,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/log/logrecord.h"
+#include "lib/proto/fields.h"
 #include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "broodd/output/logproc.h"
@@ -564,11 +565,42 @@ sink_move(struct sink *s, const char *path, bool is_linked)
 		logproc_replace(s->proc);
 }
 
+json_t *
+sink_set_save_places(const struct sink_set *set)
+{
+	json_t *list = NULL;
+
+	for (const struct sink *s = set->sinks; s; s = s->next) {
+		if (s->refs == 0 || !s->linked_path || strcmp(s->path, s->linked_path) == 0)
+			continue;
+		if (!list)
+			list = json_array();
+		(void)json_array_append_new(list, json_pack("{s:o, s:o}", "log",
+		    fields_text(s->linked_path), "file", fields_text(s->path)));
+	}
+	return list;
+}
+
+/* Returns the file to which the previous master wrote the log `key`, or NULL if there is none or it is unusable. */
+static const char *
+recall_place(const struct sink_set *set, const char *key, uid_t user)
+{
+	const char *log, *file;
+
+	for (size_t i = 0; i < json_array_size(set->host->places); i++)
+		if (json_unpack(json_array_get(set->host->places, i), "{s:s, s:s}", "log", &log,
+		        "file", &file) == 0 && strcmp(log, key) == 0)
+			return logwriter_check(file, user, NULL) == 0 ? file : NULL;
+	return NULL;
+}
+
 int
 sink_open_file(struct sink_set *set, const char *path, const char *linked_path, uid_t user,
     const struct rotation *rotation, struct sink **ret, struct err *e)
 {
-	const char *key = linked_path ? linked_path : path;
+	const char *key = linked_path ? linked_path : path, *place;
+	/* In a takeover, the master's own log is opened before the releases are known. */
+	bool may_be_in_release = linked_path || set->host->takes_over;
 	struct sink *s;
 
 	for (s = set->sinks; s; s = s->next) {
@@ -577,6 +609,10 @@ sink_open_file(struct sink_set *set, const char *path, const char *linked_path, 
 			*ret = s;
 			return 0;
 		}
+	}
+	if (may_be_in_release && strcmp(path, key) == 0 && (place = recall_place(set, key, user))) {
+		linked_path = key;
+		path = place;
 	}
 	s = sink_new(set);
 	if (!s)

@@ -137,7 +137,7 @@ add_object(struct str *out, json_t *o)
 }
 
 void
-releasefile_make(const struct core *c, struct str *out)
+releasefile_make(const struct core *c, json_t *log_places, struct str *out)
 {
 	struct rejections others = c->rejected;
 	const char *separator = "";
@@ -155,6 +155,10 @@ releasefile_make(const struct core *c, struct str *out)
 	}
 	str_add(out, "\n],\"others\":");
 	add_object(out, save_rejections(&others));
+	if (log_places) {
+		str_add(out, ",\"log_places\":");
+		add_object(out, log_places);
+	}
 	str_add(out, "}\n");
 }
 
@@ -285,6 +289,7 @@ load_apps(const json_t *o, struct recalled *ret, struct err *e)
 	ret->last_change =
 	    ret->last_removal > ret->last_overwrite ? ret->last_removal : ret->last_overwrite;
 	load_rejections(json_object_get(o, "others"), &ret->rejected);
+	ret->log_places = json_incref(json_object_get(o, "log_places"));
 	for (; r == 0 && ret->len < json_array_size(apps); ret->len++) {
 		struct recalled_app *a = &ret->apps[ret->len];
 
@@ -326,6 +331,7 @@ recalled_done(struct recalled *all)
 		conf_unref(a->served.conf);
 		conf_unref(a->previous.conf);
 	}
+	json_decref(all->log_places);
 	mem_free(all->apps);
 	*all = (struct recalled){0};
 }

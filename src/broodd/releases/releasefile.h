@@ -6,6 +6,7 @@
 #ifndef BROOD_MASTER_RELEASEFILE_H
 #define BROOD_MASTER_RELEASEFILE_H
 
+#include <jansson.h>
 #include <stddef.h>
 
 #include "broodd/core/event.h"
@@ -37,10 +38,11 @@ struct recalled {
 	size_t len;
 	unsigned last_change, last_removal, last_overwrite; /* as in EVENT_CONFIGURE */
 	struct rejections rejected; /* by apps that are not listed */
+	json_t *log_places; /* from output_save_places(), or NULL */
 };
 
-/* Appends the text of the file. Sets out->failed without memory. */
-void releasefile_make(const struct core *c, struct str *out);
+/* Appends the text of the file. Takes over log_places, which may be NULL. Sets out->failed without memory. */
+void releasefile_make(const struct core *c, json_t *log_places, struct str *out);
 /* Parses such a text. Returns 0, or -EINVAL or -ENOMEM with e and *ret empty. */
 int releasefile_parse(const char *text, struct recalled *ret, struct err *e);
 void recalled_done(struct recalled *all);

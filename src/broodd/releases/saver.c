@@ -19,6 +19,7 @@
 #include "broodd/master.h"
 #include "broodd/releases/origin.h"
 #include "broodd/output/handles.h"
+#include "broodd/output/output.h"
 #include "broodd/releases/ownconf.h"
 #include "broodd/releases/releasefile.h"
 #include "broodd/releases/savejob.h"
@@ -313,7 +314,7 @@ make_text(struct saver *s, bool with_instance, struct err *e)
 	}
 	if (has_instance)
 		str_add_n(&text, str_text(&s->instance), s->instance.len + 1);
-	releasefile_make(s->loop->core, &text);
+	releasefile_make(s->loop->core, output_save_places(s->loop->output), &text);
 	if (r == 0 && str_failed(&text))
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r < 0)

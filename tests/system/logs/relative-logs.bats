@@ -240,6 +240,33 @@ refused_release_takes_no_line() {
 	[[ $(ctl describe web) == *"$T/releases/1/log/web.log"* ]]
 }
 
+@test "the logs stay in the last release that has their directory, whichever master writes them" {
+	add_own_release 1
+	deploy_from current
+	add_own_release 2
+	deploy_from current
+	for release in 3 4; do
+		add_release $release
+		rm releases/$release/log
+		deploy_from current
+	done
+	kill_master
+	logs_to 2
+	retry_until 20 grep -q 'was killed' releases/2/log/master.log
+	ctl upgrade
+	logs_to 2
+	retry_until 20 grep -q 'has taken over' releases/2/log/master.log
+	ctl shutdown
+	rm releases/2/log/*
+	brood start shop
+	logs_to 2
+	retry_until 20 test -s releases/2/log/master.log
+	add_own_release 5
+	deploy_from current
+	logs_to 5
+	retry_until 20 test -e releases/5/log/master.log
+}
+
 @test "the logs follow the link once the release that serves is pruned" {
 	add_own_release 1
 	deploy_from current
