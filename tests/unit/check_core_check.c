@@ -3,6 +3,7 @@
  */
 #include "core_support.h"
 
+#include "broodd/core/deploy/gatecheck.h"
 #include "broodd/core/life/health.h"
 
 enum { OLD = 1, NEW = 2 };
@@ -244,6 +245,33 @@ START_TEST(a_lenient_readiness_check_refuses_what_a_probe_would)
 	roll_out(STEERED, "tcp:*:80");
 	ck_assert_uint_eq(keep_responding(500, is_outage ? 500 : 200), is_outage ? 3 : 60);
 	assert_verdict(!is_outage);
+}
+END_TEST
+
+/* ready_assumed lets the worker in, as 0.9.1 did on some sockets. */
+START_TEST(a_check_is_unproven_until_a_serving_worker_has_passed_it)
+{
+	enum { NEVER, AT_THE_GATE, PERIODICALLY, ANOTHER_PAGE } passes = _i;
+
+	conf.ready = READY_HTTP;
+	conf.ready_path = passes == ANOTHER_PAGE ? (char *)"/ready" : conf.probe_path;
+	conf.ready_assumed = true;
+	conf.ready_timeout_ms = 3000;
+	configure_as(target(STEERED, 1), 0, 1);
+	spawned(OLD);
+	listens(OLD, "tcp:*:80");
+	report(OLD, PROBE_HTTP, 404);
+	if (passes == AT_THE_GATE)
+		report(OLD, PROBE_HTTP, 200);
+	while (worker(OLD)->state == WORKER_STARTING)
+		later(SEC);
+	ck_assert_int_eq(worker(OLD)->state, WORKER_READY);
+	if (passes == PERIODICALLY || passes == ANOTHER_PAGE)
+		worker_record_pass(core_find_worker(core, OLD));
+	ck_assert_ptr_null(gatecheck_find_unproven(core->apps));
+	conf.ready_assumed = false;
+	ck_assert_ptr_eq(gatecheck_find_unproven(core->apps),
+	    passes == NEVER || passes == ANOTHER_PAGE ? worker(OLD) : NULL);
 }
 END_TEST
 
@@ -502,6 +530,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_failure_from_before_a_slow_comparison_refuses_nobody);
 	tcase_add_test(tc, a_worker_that_no_check_reaches_draws_a_warning);
 	tcase_add_loop_test(tc, a_lenient_readiness_check_refuses_what_a_probe_would, 0, 2);
+	tcase_add_loop_test(tc, a_check_is_unproven_until_a_serving_worker_has_passed_it, 0, 4);
 	tcase_add_test(tc, a_node_app_on_the_unix_socket_of_listen_must_pass_its_check);
 	tcase_add_test(tc, a_second_address_draws_one_warning);
 	tcase_add_test(tc, a_check_counts_for_its_acceptor_once_per_interval);

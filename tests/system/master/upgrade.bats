@@ -314,6 +314,44 @@ END
 	stop_master
 }
 
+@test "an upgrade names a readiness check that has never passed" {
+	need node python3
+	write_conf << END
+[app:good]
+command = brood-hello
+workers = 1
+listen = unix:$T/good.sock
+ready = http:/
+[app:bad]
+command = node -e "require('http').createServer((q, r) => r.writeHead(404).end()).listen(process.env.PORT)"
+workers = 1
+listen = 127.0.0.1:$PORT
+ready = http:/
+ready_timeout = 5s
+ready_assumed = yes
+END
+	start_master
+	retry_until 20 all_ready
+	run -0 ctl upgrade
+	[[ $output != *"never passed"* ]]
+
+	# Without ready_assumed, this is the snapshot of a master that did not insist on the check.
+	cat > strict <<- END
+		#!$(type -P python3) -I
+		import os, sys
+		if sys.argv[1] == "--take-over":
+		    old, new = int(sys.argv[2]), os.memfd_create("record")
+		    text = os.pread(old, os.fstat(old).st_size, 0)
+		    os.write(new, text.replace(b"ready_assumed = yes", b"ready_assumed = no"))
+		    os.dup2(new, old)
+		os.execv("$top_builddir/broodd", ["broodd"] + sys.argv[1:])
+	END
+	chmod +x strict
+	BROOD_BROODD=$PWD/strict run -0 ctl upgrade
+	[[ $output == *"bad: its next start will fail"*"never passed (404"* && $output != *good:* ]]
+	stop_master
+}
+
 # refused PROGRAM WORDS [CODE]: the upgrade to that program fails and says why; the master goes on.
 refused() {
 	BROOD_BROODD=$1 run -"${3:-1}" ctl upgrade
