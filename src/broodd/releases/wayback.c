@@ -210,6 +210,28 @@ has_silent_failure(const struct loop *l, const struct app *a)
 	return !is_elsewhere || launch_get_release(a->served->launch)->links.len == 0;
 }
 
+/* Returns true if the failed deploy was an attempt to return to the release that this rollback restores. Deploy tools
+ * go back that way, and the old release's migration may refuse the newer schema. */
+static bool
+has_failed_to_go_back(const struct loop *l, const struct event *ev, const struct app *a)
+{
+	const struct generation *back = ev->app ? rollback_choose(a, ENV_FILES_UNSAID)
+	                                        : project_find_way_back(a, ENV_FILES_UNSAID);
+	bool is_elsewhere;
+
+	/* After a rollback, the way back leads to the release that the user has left. */
+	if (!back || !a->served || a->deployed.is_rollback)
+		return false;
+	/* A deploy in place, or one that failed before it had a release, did not try to go back. */
+	if (!history_ends_in_failed_deploy(
+	        l, a->name, launch_release(a->served->launch), &is_elsewhere) ||
+	    !is_elsewhere)
+		return false;
+	return history_ends_in_failed_deploy(
+	           l, a->name, launch_release(back->launch), &is_elsewhere) &&
+	       !is_elsewhere;
+}
+
 /* `brood deploy || brood rollback` must not undo the good deploy before the failed one. */
 static int
 check_last_deploy(const struct loop *l, const struct event *ev, struct err *e)
@@ -221,6 +243,9 @@ check_last_deploy(const struct loop *l, const struct event *ev, struct err *e)
 			return -ESTALE;
 	if (ev->rollback.env_files != ENV_FILES_UNSAID)
 		return 0;
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (is_meant(ev, a) && has_failed_to_go_back(l, ev, a))
+			return 0;
 	for (const struct app *a = l->core->apps; a; a = a->next)
 		if (is_meant(ev, a) && has_silent_failure(l, a))
 			return err_set(e, -ESTALE,

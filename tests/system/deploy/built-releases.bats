@@ -88,6 +88,17 @@ gate() {
 	[ -d var/uploads ]
 }
 
+@test "a rollback completes a failed deploy of the previous release's commit" {
+	project '[releases]' "build = test ! -e $T/offline"
+	deploy_version amber
+	deploy_version birch
+	git checkout -q HEAD~
+	touch "$T/offline"
+	run -1 brood deploy
+	brood rollback
+	runs amber
+}
+
 @test "neither a failed build nor a refused release starts later, or pushes out a good release" {
 	project '[releases]' 'build = sh -n serve' 'keep = 2'
 	deploy_version amber

@@ -146,6 +146,55 @@ runs() {
 	runs web 1 second
 }
 
+# Writes a release with its own brood.conf, whose migration refuses a newer schema. No link leads to it.
+migrating_release() {
+	mkdir -p "releases/$1"
+	echo "RELEASE=$1 exec badworker" > "releases/$1/run"
+	echo "[ ! -e $T/broken ] && [ ! -e $T/schema.$(($1 + 1)) ] && touch $T/schema.$1" > "releases/$1/migrate"
+	cat > "releases/$1/brood.conf" <<- END
+		[app:migrate]
+		command = sh migrate
+		restart = never
+		[app:web]
+		command = sh run
+		listen = unix:$T/web.sock
+		workers = 1
+		min_uptime = 1ms
+		after = migrate
+	END
+}
+
+@test "a rollback completes a failed deploy of the previous release, and of no other" {
+	for n in 1 2 3; do
+		migrating_release $n
+	done
+	cd releases/1
+	brood deploy
+	cd ../2
+	brood deploy
+	touch "$T/broken"
+	for n in 2 3; do
+		cd ../$n
+		run -1 brood deploy
+		run -1 brood rollback
+		[[ $output == *"nothing to undo"* ]]
+	done
+	rm "$T/broken"
+
+	cd ../1
+	run -1 brood deploy
+	[[ $output == *"brood rollback"* ]]
+	brood rollback
+	[ "$(variable web RELEASE)" = 1 ]
+
+	# Release 2 is the previous one now, but it has just been left.
+	touch "$T/broken"
+	cd ../2
+	run -1 brood deploy
+	run -1 brood rollback
+	[ "$(variable web RELEASE)" = 1 ]
+}
+
 @test "a rollback after a failed deploy changes nothing" {
 	add_app web
 	release 1
