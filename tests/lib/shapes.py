@@ -201,7 +201,8 @@ PROCESS = {
 }
 
 PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT,
-             "keys?": List(TEXT), "stays_stopped?": BOOL, "exempt?": BOOL})
+             "keys?": List(TEXT), "stays_stopped?": BOOL, "exempt?": BOOL,
+             "workers?": {"from": COUNT, "to": COUNT}})
 SECTIONS = List({"section": TEXT, "action": one_of("add change remove"), "why": TEXT, "keys": List(TEXT)})
 EVENT = {
     "seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"), "code?": re.compile("[a-z_]+$"),

@@ -8,8 +8,12 @@
 
 #include "lib/util/str.h"
 #include "brood/cli/cli.h"
+#include "lib/client/rpcclient.h"
 #include "lib/client/member.h"
 #include "lib/proto/printable.h"
+#include "lib/util/clock.h"
+
+#define QUERY_US 10000000
 
 static enum tint
 tint_of(const char *action)
@@ -36,6 +40,27 @@ print_step(const struct cli *cli, const char *action, const char *apps, const ch
 }
 
 void
+apply_add_workers(struct str *out, const char *prefix, const json_t *step)
+{
+	const json_t *workers = json_object_get(step, "workers");
+
+	if (workers)
+		str_addf(out, "%s%lld -> %lld workers", prefix,
+		    (long long)number_of(workers, "from"), (long long)number_of(workers, "to"));
+}
+
+static void
+print_app_step(const struct cli *cli, const json_t *step)
+{
+	struct str why = {0};
+
+	str_add(&why, text_of(step, "why"));
+	apply_add_workers(&why, why.len > 0 ? "; " : "", step);
+	print_step(cli, text_of(step, "action"), text_of(step, "app"), str_text(&why));
+	str_free(&why);
+}
+
+void
 apply_print_plan(const struct cli *cli, const json_t *plan)
 {
 	struct str kept = {0};
@@ -55,7 +80,7 @@ apply_print_plan(const struct cli *cli, const json_t *plan)
 		if (json_object_get(step, "section"))
 			print_step(cli, action, section, why);
 		else if (strcmp(action, "keep") != 0 || *why)
-			print_step(cli, action, text_of(step, "app"), why);
+			print_app_step(cli, step);
 		else
 			str_addf(&kept, "%s%s", kept.len > 0 ? ", " : "", text_of(step, "app"));
 	}
@@ -65,6 +90,31 @@ apply_print_plan(const struct cli *cli, const json_t *plan)
 		printf("nothing to change\n");
 	(void)fflush(stdout);
 	str_free(&kept);
+}
+
+void
+apply_ask_for_workers(struct client *client, json_t *params, json_t *plan)
+{
+	json_t *result, *step, *own;
+	size_t i, k;
+
+	(void)json_object_set_new(params, "dry_run", json_true());
+	(void)json_object_set_new(params, "unbuilt", json_true());
+	result = client_call(client, "deploy", params, clock_now_us() + QUERY_US, NULL);
+	json_array_foreach(json_object_get(result, "plan"), i, step)
+	{
+		json_array_foreach(plan, k, own)
+		{
+			if (strcmp(text_of(own, "app"), text_of(step, "app")) != 0 ||
+			    !json_object_get(step, "workers"))
+				continue;
+			/* The master has compared the settings, which the caller could not. */
+			if (strcmp(text_of(own, "action"), "keep") == 0)
+				(void)json_object_update(own, step);
+			(void)json_object_set(own, "workers", json_object_get(step, "workers"));
+		}
+	}
+	json_decref(result);
 }
 
 static bool

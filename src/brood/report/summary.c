@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "brood/cli/cli.h"
+#include "brood/report/apply.h"
 #include "brood/report/tally.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -45,7 +46,7 @@ summary_is_brief(const struct cli *cli)
 	return find_tenses(cli) && !cli->verbose && !cli->dry_run;
 }
 
-/* Appends "web (changed: command, env)", with state after the name. */
+/* Appends "web (changed: command, workers; 2 -> 4 workers)", with state after the name. */
 static void
 add_planned_app(struct str *out, const json_t *step, const char *state)
 {
@@ -57,7 +58,8 @@ add_planned_app(struct str *out, const json_t *step, const char *state)
 
 		str_addf(out, "%s%s", i > 0 ? ", " : " (changed: ", key ? key : "?");
 	}
-	str_add(out, json_array_size(keys) > 0 ? ")" : "");
+	apply_add_workers(out, json_array_size(keys) > 0 ? "; " : " (", step);
+	str_add(out, json_array_size(keys) > 0 || json_object_get(step, "workers") ? ")" : "");
 }
 
 /* Appends "; removing [hook:page]" or "; changing [http] (listen)". */

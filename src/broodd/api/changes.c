@@ -375,6 +375,10 @@ changes_json(const struct changes *c)
 			json_put(o, "stays_stopped", json_true());
 		if (c->items[i].is_exempt)
 			json_put(o, "exempt", json_true());
+		if (c->items[i].workers_before != c->items[i].workers_after)
+			json_put(o, "workers",
+			    json_pack("{s:i, s:i}", "from", (int)c->items[i].workers_before, "to",
+			        (int)c->items[i].workers_after));
 		(void)json_array_append_new(list, o);
 	}
 	return list;

@@ -37,6 +37,7 @@ struct app_change {
 	bool starts; /* even if it is stopped */
 	bool stays_stopped; /* its settings change, but it does not start */
 	bool is_exempt; /* CHANGE_KEEP because of `redeploy` */
+	unsigned workers_before, workers_after; /* equal if no change of that number is foreseen */
 	size_t keys_len; /* why begins with this many bytes that list the changed keys */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };

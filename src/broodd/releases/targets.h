@@ -47,6 +47,10 @@ int target_load(struct loop *l, struct conf *conf, const struct conf_app *app, c
 int targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, struct targets *ret, struct err *e);
 
+/* Adds to a finished plan how many workers each app that it changes has, and will have. */
+void targets_predict_workers(
+    const struct loop *l, const struct rollout_wish *wish, struct changes *changes);
+
 /* Frees the launches, which the core has not taken. */
 void targets_discard(struct loop *l, const struct targets *t);
 /* Frees all but the launches. */

@@ -34,6 +34,51 @@ plan() {
 	brood apply --dry-run --json "$@" | jq -r '[.plan[]|"\(.app) \(.action)"]|join(", ")'
 }
 
+# counts BROOD-ARGUMENT...: the changes in the numbers of workers that a dry run announces: "web 2 3"
+counts() {
+	brood "$@" -c "$CONF" --dry-run --json |
+		jq -r '[.plan[]|select(.workers)|"\(.app) \(.workers.from) \(.workers.to)"]|join(", ")'
+}
+
+@test "a plan says when the number of workers will change, and only then" {
+	has_apps
+	start_master
+	retry_until 20 all_ready
+	[ "$(counts deploy)" = "" ]
+	brood scale web 4
+	[ "$(counts deploy)" = "" ]
+
+	sed -i 's/workers = 2/workers = 3/' "$CONF"
+	[ "$(counts apply)" = "web 4 3" ]
+	[ "$(counts deploy jobs)" = "" ]
+	run -0 brood deploy -c "$CONF" --dry-run
+	[[ $output == *"web: workers; 4 -> 3 workers"* ]]
+	run -0 brood deploy -c "$CONF"
+	[[ $output == *"web (changed: workers; 4 -> 3 workers) and jobs"$'\n'* ]]
+	[ "$(pids web | wc -l)" = 3 ]
+
+	# Another key ends the effect of `brood scale`.
+	brood scale jobs 2
+	sed -i 's/workers = 1/mode = single/' "$CONF"
+	[ "$(counts deploy)" = "jobs 2 1" ]
+}
+
+@test "a plan says that a server follows a new number of CPUs" {
+	need taskset
+	(($(nproc) > 1)) || skip "needs two CPUs"
+	has_apps
+	sed -i '/^workers/d' "$CONF"
+	start_master
+	retry_until 20 all_ready
+	before=$(pids web | wc -l)
+	((before > 1)) || skip "needs a quota of two CPUs"
+	taskset -pc "$(sed -n 's/^Cpus_allowed_list:\s*\([0-9]*\).*/\1/p' /proc/self/status)" "$(brood pid)"
+	[ "$(counts apply)" = "" ]
+	run -0 brood deploy -c "$CONF"
+	[[ $output == *"web ($before -> 1 workers) and jobs"$'\n'* ]]
+	[ "$(pids web | wc -l)" = 1 ]
+}
+
 @test "apply starts what is new, removes what is gone, rolls out what changed, leaves the rest alone" {
 	has_apps '[app:old]' 'command = badworker --no-listen' 'workers = 1'
 	start_master

@@ -99,6 +99,22 @@ gate() {
 	runs amber
 }
 
+@test "a dry run shows a new number of workers, although the build has yet to make the program" {
+	project '[releases]' 'build = cp serve built'
+	sed -i 's|sh serve|./built|' brood.conf
+	touch serve
+	chmod +x serve
+	deploy_version amber '#!/bin/sh'
+	run -0 brood deploy --dry-run
+	[[ $output != *workers* ]]
+	sed -i 's/workers = 1/workers = 3/' brood.conf
+	run -0 brood deploy --dry-run
+	[[ $output == *"web: new release; 1 -> 3 workers"* ]]
+	brood restart
+	runs amber
+	[ "$(brood history --json | jq '[.. | objects | select(.command? == "deploy")] | length')" = 1 ]
+}
+
 @test "neither a failed build nor a refused release starts later, or pushes out a good release" {
 	project '[releases]' 'build = sh -n serve' 'keep = 2'
 	deploy_version amber

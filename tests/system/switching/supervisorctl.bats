@@ -361,3 +361,14 @@ queue() {
 	run -2 brood supervisorctl -c nowhere status
 	[[ $output == *"nowhere: No such file"* ]]
 }
+
+@test "the plan of an update says when numprocs changes the number of workers" {
+	program a
+	brood apply "$F"
+	program a numprocs=2 'process_name=a%(process_num)d'
+	run -0 brood apply --dry-run "$F"
+	[[ $output == *"a: changed; 1 -> 2 workers"* ]]
+	workers_are a=1
+	brood apply "$F" --json | json_holds '.plan[0].workers == {from: 1, to: 2}'
+	workers_are a=2
+}

@@ -7,6 +7,7 @@
 #include "broodd/core/action.h"
 
 struct app;
+struct core_target;
 struct generation;
 struct op;
 
@@ -28,6 +29,9 @@ bool operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX]);
 void operation_choose_release(struct app *a, struct op *op);
 /* Makes g the generation of the app and of its slots, without a rollout. */
 void operation_take_target(struct app *a, struct generation *g);
+/* Returns how many slots the app would have after a reload with t, if its program stays a server or a job. Changes
+ * nothing. A plan calls this before there is a launch, so t has only its settings and its numbers of workers. */
+unsigned operation_predict_workers(const struct app *a, const struct core_target *t);
 /* Restarts the slots that have failed since the current start began, because someone has asked for
  * another start. */
 void operation_retry_failed(struct app *a);
