@@ -148,7 +148,6 @@ random_task(struct sim *s, struct launch *l)
 	l->conf.handover = (enum conf_handover)rnd(s, HANDOVER_AUTO + 1);
 	if (l->conf.handover == HANDOVER_BESIDE && l->index % 2 == 0)
 		l->conf.handover = HANDOVER_INFER;
-	l->conf.stop_timeout_unset = true;
 	l->conf.restart = chance(s, 70) ? RESTART_NEVER : RESTART_ON_FAILURE;
 }
 

@@ -141,6 +141,7 @@ long_plain_system_tests = \
 	tests/system/deploy/policies.bats \
 	tests/system/recipes/programs.bats \
 	tests/system/deploy/stateful.bats \
+	tests/system/deploy/lone-jobs.bats \
 	tests/system/launch/extras.bats \
 	tests/system/switching/import-complete.bats \
 	tests/system/switching/develop.bats \

@@ -76,6 +76,43 @@ START_TEST(commands_are_classified)
 END_TEST
 
 static const struct {
+	const char *line;
+	bool is_queue_worker;
+} queue_commands[] = {
+    {"sidekiq -q mail", true},
+    {"env RAILS_ENV=production bundle exec sidekiq", true},
+    {"ruby bin/sidekiq", true},
+    {"sh -c 'exec sidekiq -c $THREADS'", true},
+    {"venv/bin/celery -A tasks worker -E -Q Billing", true},
+    {"python3 -m celery -A tasks worker", true},
+    {"sh -c 'cd shop && celery worker'", true},
+
+    {"celery -A tasks beat", false},
+    {"celery -A tasks worker -B", false},
+    {"celery -A tasks worker -EB", false},
+    {"celery -A tasks worker --beat", false},
+    {"celery -A tasks worker --pidfile=worker.pid", false},
+    {"celery -A tasks worker -S state.db", false},
+    {"sh -c 'exec celery worker $OPTIONS'", false},
+    {"flock -n lock celery worker", false},
+    {"sh sidekiq", false},
+    {"./start.sh sidekiq", false},
+    {"python3 monitor.py celery worker", false},
+    {"sudo -u sidekiq ./scheduler", false},
+};
+
+START_TEST(queue_workers_are_known_only_if_they_can_run_twice)
+{
+	char **argv = split(queue_commands[_i].line);
+	struct command_class c;
+
+	ck_assert_int_eq(classify_command(argv, &c), 0);
+	ck_assert_int_eq(c.is_queue_worker, queue_commands[_i].is_queue_worker);
+	free(argv);
+}
+END_TEST
+
+static const struct {
 	const char *line, *program;
 	struct runtimes expected;
 } launches[] = {
@@ -352,6 +389,8 @@ main(void)
 	int failed;
 
 	tcase_add_loop_test(t, commands_are_classified, 0, sizeof(commands) / sizeof(*commands));
+	tcase_add_loop_test(t, queue_workers_are_known_only_if_they_can_run_twice, 0,
+	    sizeof(queue_commands) / sizeof(*queue_commands));
 	tcase_add_loop_test(
 	    t, runtimes_are_found_behind_wrappers, 0, sizeof(launches) / sizeof(*launches));
 	tcase_add_loop_test(

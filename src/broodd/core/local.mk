@@ -25,6 +25,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/deploy/rollout.h \
 	src/broodd/core/deploy/serverloss.c \
 	src/broodd/core/deploy/serverloss.h \
+	src/broodd/core/deploy/signalfirst.c \
+	src/broodd/core/deploy/signalfirst.h \
 	src/broodd/core/deploy/trouble.c \
 	src/broodd/core/deploy/trouble.h \
 	src/broodd/core/life/badstart.c \

@@ -182,6 +182,7 @@ classify_from(char *const argv[], struct command_class *c)
 	if (!syntax) {
 		c->server = known_server_find(argv, false);
 		c->arguments = argv + 1;
+		c->is_queue_worker = known_is_queue_worker(argv);
 	}
 	/* In `sudo --user postgres ./backup`, postgres is not the program. */
 	if (i == 0 || !argv[i] || word_is(argv[i - 1], account_options) ||
@@ -190,13 +191,19 @@ classify_from(char *const argv[], struct command_class *c)
 	if (c->kind == PROGRAM_SHELL && line)
 		return classify_line(line, c);
 	if (c->kind == PROGRAM_WRAPPER) {
+		int r;
+
 		c->wrappers++;
-		return classify_from(argv + i, c);
+		r = classify_from(argv + i, c);
+		/* Its lock is there to prevent a second copy. */
+		c->is_queue_worker &= strcmp(syntax->name, "flock") != 0;
+		return r;
 	}
 	c->script = argv[i];
 	if (c->kind != PROGRAM_SHELL) {
 		c->server = known_server_find(argv + i, true);
 		c->arguments = argv + i + 1;
+		c->is_queue_worker = known_is_queue_worker(argv + i);
 	}
 	return 0;
 }

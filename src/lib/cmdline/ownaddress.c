@@ -6,7 +6,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,15 +42,6 @@ parse_option(char *const *word)
 	return o;
 }
 
-static bool
-matches_any(const char *text, const char *const *patterns)
-{
-	for (; patterns && *patterns; patterns++)
-		if (fnmatch(*patterns, text, 0) == 0)
-			return true;
-	return false;
-}
-
 /* fd://3 asks for the inherited socket. In a file, punctuation may follow the address. */
 static bool
 is_address(
@@ -61,7 +51,7 @@ is_address(
 
 	if (in->ending && (!end || isalnum((unsigned char)end[strlen(in->ending)])))
 		return false;
-	return matches_any(o->name, rules->options) && !strstr(o->value, "fd://");
+	return word_matches(o->name, rules->options) && !strstr(o->value, "fd://");
 }
 
 static bool
@@ -75,7 +65,7 @@ line_has_address(const struct known_address *rules, const struct invocation *in,
 	if (rules->is_declarative || !in->needs_proof)
 		line += strspn(line, " \t<\"");
 	(void)snprintf(o.name, sizeof(o.name), "--%.*s", (int)strcspn(line, " \t=:(>\""), line);
-	return is_address(rules, in, &o) || (!in->needs_proof && matches_any(line, includes));
+	return is_address(rules, in, &o) || (!in->needs_proof && word_matches(line, includes));
 }
 
 static bool
@@ -109,7 +99,7 @@ is_config_file(const struct known_address *rules, const char *word)
 	char file[PATH_MAX];
 
 	(void)snprintf(file, sizeof(file), "%.*s", colon ? (int)(colon - word) : 0, word);
-	return matches_any(word, rules->file_names) || matches_any(file, rules->file_names);
+	return word_matches(word, rules->file_names) || word_matches(file, rules->file_names);
 }
 
 static void
@@ -165,7 +155,7 @@ has_address(const struct known_address *rules, char *const *args, const struct i
 	for (size_t i = 0; i < all.len && !found; i++) {
 		const struct option_use o = parse_option(all.items + i);
 
-		if (matches_any(o.name, rules->file_options))
+		if (word_matches(o.name, rules->file_options))
 			file = o.value;
 		found = is_address(rules, in, &o) ||
 		        (is_config_file(rules, o.value) && file_has_address(rules, in, o.value));

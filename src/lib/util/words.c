@@ -3,6 +3,7 @@
  */
 #include "lib/util/words.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "lib/util/array.h"
@@ -89,6 +90,15 @@ word_is(const char *word, const char *const *list)
 	while (*list && strcmp(word, *list) != 0)
 		list++;
 	return *list;
+}
+
+bool
+word_matches(const char *word, const char *const *patterns)
+{
+	for (; patterns && *patterns; patterns++)
+		if (fnmatch(*patterns, word, 0) == 0)
+			return true;
+	return false;
 }
 
 bool

@@ -33,6 +33,8 @@ bool words_is_blank(char c);
 
 /* Whether word is in list, which ends with NULL. */
 bool word_is(const char *word, const char *const *list);
+/* Returns true if word matches one of the fnmatch(3) patterns. The list ends with NULL, and may be NULL. */
+bool word_matches(const char *word, const char *const *patterns);
 bool word_begins(const char *word, const char *with);
 bool word_ends(const char *word, const char *with);
 /* Without controls, for which who writes words into a file may have a use of his own. */

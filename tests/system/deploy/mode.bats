@@ -175,7 +175,8 @@ is_replaced() {
 }
 
 @test "a deploy that adds an app to a project names mode = single for that app alone" {
-	job=$'command = sleep 600\nlisten = none\nready = delay:50ms\nstop_timeout = 1m'
+	# With take = fds, brood cannot tell that there is no port, so the copies overlap.
+	job=$'command = sleep 600\nworkers = 1\ntake = fds\nready = delay:50ms'
 	printf '[app:mailer]\n%s\n' "$job" > brood.conf
 	run -0 brood deploy
 	[[ $output == *'mailer: '*'mode = single'* ]]

@@ -188,6 +188,7 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_READY_ASSUMED] = "ready_assumed",
     [NOTE_STOP_ESCALATED] = "stop_escalated",
     [NOTE_LEFT_BEHIND] = "left_behind",
+    [NOTE_OVERLAP] = "workers_overlap",
     [NOTE_UNKILLABLE] = "unkillable",
     [NOTE_IGNORED] = "message_ignored",
     [NOTE_LATE] = "master_late",

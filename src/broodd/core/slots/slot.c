@@ -11,6 +11,7 @@
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
+#include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/model/pace.h"
 #include "broodd/core/model/generation.h"
@@ -20,6 +21,7 @@
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/life/requirement.h"
+#include "broodd/core/deploy/signalfirst.h"
 #include "broodd/core/life/spawn.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/sockets/steeringset.h"
@@ -192,6 +194,7 @@ slot_can_queue(const struct slot *s, const struct generation *g)
 void
 slot_start(struct slot *s, const char *reason)
 {
+	bool has_waited = s->blocked;
 	struct worker *w;
 
 	if (s->state == SLOT_RESTING && !s->spare)
@@ -208,6 +211,8 @@ slot_start(struct slot *s, const char *reason)
 		    s->app->core->now_us + CORE_SPAWN_RETRY_MS * 1000);
 		return;
 	}
+	if (has_waited && appkind_signals_first(s->app, s->generation))
+		signalfirst_report_overlap(s);
 	slot_pick_seat(s);
 	if (!s->spare && spare_take(s, reason))
 		return;
