@@ -14,6 +14,7 @@
 #include "draining.h"
 #include "gate.h"
 #include "listeners.h"
+#include "lonejobs.h"
 #include "machine.h"
 #include "programs.h"
 #include "responses.h"
@@ -44,7 +45,8 @@ on_spawn(struct sim *s, const struct action *a)
 	if (l && app_index(s, a->app) >= 0 && s->commands[app_index(s, a->app)].of == l)
 		wrong(s, "a worker starts while its release command is running");
 	judge_restart(s, a);
-	judge_room(s, a);
+	if (!s->lone) /* lonejobs.c has its own rule, which limits this wait */
+		judge_room(s, a);
 	judge_run(s, a);
 	judge_head_start(s, a);
 	if (l)
@@ -610,6 +612,8 @@ perform_action(struct sim *s, const struct action *a)
 	s->cov->actions[a->kind]++;
 	checks_judge_action(s, a);
 	database_judge_action(s, a);
+	if (lonejobs_perform(s, a))
+		return;
 	switch (a->kind) {
 	case ACTION_SPAWN:
 		on_spawn(s, a);

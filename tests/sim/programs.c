@@ -9,6 +9,7 @@
 
 #include "checks.h"
 #include "listeners.h"
+#include "lonejobs.h"
 #include "sharedsocket.h"
 
 void
@@ -170,6 +171,10 @@ plan_life(struct sim *s, int i)
 	struct event ev;
 	uint64_t boot = (1 + rnd(s, 400)) * MS;
 
+	if (s->lone) {
+		lonejobs_plan_life(s, i);
+		return;
+	}
 	if (p->launch->is_timed_job) {
 		p->load_us = p->launch->loads_us;
 		p->slowdown = 1;

@@ -17,6 +17,7 @@
 #include "latefailure.h"
 #include "listeners.h"
 #include "liveness.h"
+#include "lonejobs.h"
 #include "operator.h"
 #include "overlap.h"
 #include "releases.h"
@@ -264,6 +265,16 @@ live_with_suspect(uint64_t seed, struct sim_coverage *cov, FILE *log)
 }
 
 static const char *
+live_with_slow_stop(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a lone job that is slow to stop begins");
+	live_with_lone_job(s, (unsigned)(seed / 20));
+	return sim_finish(s);
+}
+
+static const char *
 live_without_port(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
 	struct job_history history = {0};
@@ -305,6 +316,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		return live_with_database(seed, cov, log);
 	if (!what && seed % 20 == 15)
 		return live_with_suspect(seed, cov, log);
+	if (!what && seed % 20 == 19)
+		return live_with_slow_stop(seed, cov, log);
 	if (!what && seed % 40 == 16)
 		return live_with_late_database(seed, cov, log);
 	if (!what && seed % 40 == 36)

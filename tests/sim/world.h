@@ -379,6 +379,7 @@ struct sim {
 	} shared, checks; /* sharedsocket.c and checks.c */
 	bool drains_slowly; /* this is a run of draining.c */
 	struct database *database; /* database.c; NULL in other runs */
+	struct lone_run *lone; /* lonejobs.c; NULL in other runs */
 	struct {
 		unsigned setup;
 		bool has_defaults; /* so the outcome of each reload is known */
