@@ -152,3 +152,58 @@ reload_under_load() {
 	kill "$SPAWNED"
 	wait "$SPAWNED"
 }
+
+# write_diary CODE: the app appends a line to the file "diary" for each way in which it notices its end.
+write_diary() {
+	cat > diary.js <<- END
+		const fs = require('fs'), note = (line) => fs.appendFileSync('diary', line + '\\n');
+		const serve = (at) => require('http').createServer((request, response) => response.end('ok'))
+			.on('close', () => note('close')).listen(at, () => process.send('ready'));
+
+		process.on('exit', (code) => note('exit ' + code));
+		$1
+	END
+	brood delete web
+}
+
+# ends_with LINES COMMAND...: the command replaces or stops the app, which writes these lines.
+ends_with() {
+	local old
+
+	old=$(slot_pid 0)
+	: > diary
+	ctl "${@:2}"
+	retry_until 60 ended "$old"
+	diff <(xargs -n 1 <<< "$1" | sort) <(xargs -n 1 < diary | sort)
+}
+
+@test "without a signal handler, it exits by itself in a reload and a stop, on any socket" {
+	write_diary "serve(process.argv[2]); process.on('disconnect', () => (note('disconnect'), process.send('late')))"
+	for address in "$PORT" "$T/web.sock"; do
+		brood start -a web --single -- node diary.js "$address"
+		ends_with 'close disconnect exit 0' reload web
+		ends_with 'close disconnect exit 0' stop web
+		brood delete web
+	done
+}
+
+@test "without a port, it is disconnected too" {
+	write_diary "process.on('disconnect', () => note('disconnect')); process.send('ready')"
+	brood start -a web --single -l none -- node diary.js
+	ends_with 'disconnect exit 0' stop web
+}
+
+@test "a signal handler finds the server and the channel open" {
+	write_diary "const server = serve($PORT);
+		process.on('SIGTERM', () => (note(server.listening && process.connected), process.exit()))"
+	brood start -a web --single -- node diary.js
+	ends_with 'true exit 0' stop web
+}
+
+@test "a stop_command finds the app running" {
+	write_diary "serve($PORT); process.on('SIGUSR2', () => (note('saved'), process.exit()))"
+	# shellcheck disable=SC2016 # the command's shell expands it
+	printf '%s\n' 'kill -USR2 $MAINPID' 'until grep -q exit diary; do sleep 0.1; done' > stop.sh
+	brood start -a web --single --set 'stop_command=sh stop.sh' -- node diary.js
+	ends_with 'saved exit 0' stop web
+}
