@@ -207,3 +207,22 @@ ends_with() {
 	brood start -a web --single --set 'stop_command=sh stop.sh' -- node diary.js
 	ends_with 'saved exit 0' stop web
 }
+
+@test "it gets the address of listen whichever host it asks for, and a second server gets its own" {
+	write_diary "for (const host of process.argv.slice(2)) require('http')
+		.createServer((request, response) => response.end(host)).listen($PORT, host)"
+	brood start -a web --single -l "127.0.0.2:$PORT" -- node diary.js 127.0.0.1 127.0.0.3
+	for _ in started reloaded; do
+		[ "$(curl -s "http://127.0.0.2:$PORT/")" = 127.0.0.1 ]
+		[ "$(curl -s --retry 20 --retry-connrefused "http://127.0.0.3:$PORT/")" = 127.0.0.3 ]
+		run ! answers
+		ctl reload web
+	done
+}
+
+@test "listen = * is not narrowed to IPv4 for it" {
+	need_facility ipv6
+	write_diary "serve({port: $PORT, host: '0.0.0.0'})"
+	brood start -a web --single -l "*:$PORT" -- node diary.js
+	[ "$(curl -s "http://[::1]:$PORT/")" = ok ]
+}
