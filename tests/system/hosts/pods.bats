@@ -152,6 +152,15 @@ gets_variable() {
 	stop_pod
 }
 
+@test "PID 1 passes HOSTNAME on only with inherit_env = yes" {
+	write_conf < <(idle_app open 'inherit_env = yes' && idle_app web)
+	start_pod DATA_DIR=/volume HOSTNAME=pod broodd
+	in_pod brood exec open -- env | grep -qx HOSTNAME=pod
+	run -0 in_pod brood exec web -- env
+	[[ $output == *DATA_DIR=/volume* && $output != *HOSTNAME=* ]]
+	stop_pod
+}
+
 @test "PID 1 is quiet about variables if each app sets inherit_env" {
 	write_conf < <(idle_app web 'inherit_env = no' && idle_app mail 'inherit_env = yes')
 	start_pod SECRET=hunter2 broodd
