@@ -154,6 +154,10 @@ refuses_server_that_exits() {
 
 @test "a worker that has closed its server is not ready until it listens again" {
 	start_release_1 "when('close', () => server.close()); when('open', listen)"
+	# A predecessor that kept its port shows that the app is a server.
+	old=$(brood pid web.0)
+	brood deploy
+	retry_until 60 ended "$old"
 	touch close
 	retry_until 30 ready_is 0
 	run brood why web
@@ -237,8 +241,9 @@ has_logged() {
 	brood logs web | grep -q "$1"
 }
 
-@test "a job that opens a port while it starts fails no deploy" {
+@test "a job that opens a port while it starts fails no deploy, and stays ready" {
 	deploys_job "net.createServer().listen($PORT, '127.0.0.1')"
+	ready_is 1
 }
 
 @test "a job stays ready after it closes a port that the kernel chose" {

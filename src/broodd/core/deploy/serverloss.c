@@ -10,6 +10,9 @@
 
 #define RESTART_US (UINT64_C(1000) * 1000) /* for a script to start its server again */
 #define REOPEN_US  (UINT64_C(5000) * 1000) /* from closing a startup page to the real server */
+#define PURPOSE_US \
+	(UINT64_C(5000) * 1000) /* a program has served on a port that was open so long */
+#define EPHEMERAL_PORT 32768 /* the lowest port that Linux picks by default */
 
 const char *
 serverloss_describe(const struct worker *w)
@@ -23,8 +26,10 @@ bool
 serverloss_is_possible(const struct worker *w)
 {
 	/* A port that a job opens later, or any port with `listen = none`, is not what it is there for. */
-	return worker_serves(w) && w->shown.is_server && !w->generation->conf->listen_none &&
-	       !worker_lacks_server(w);
+	if (!worker_serves(w) || !w->shown.is_server || w->generation->conf->listen_none) {
+		return false;
+	}
+	return !worker_lacks_server(w) && !w->shown.has_dropped_port;
 }
 
 /* A job may open a port only while it starts. Then its predecessor has closed that port too. */
@@ -34,12 +39,45 @@ is_missed(const struct worker *w)
 	return worker_lacks_server(w) && (w->shown.has_server_exited || w->shown.follows_server);
 }
 
+static bool
+had_fixed_address(const struct worker *w)
+{
+	for (unsigned i = 0; i < w->shown.at.len; i++) {
+		if (addresses_port(&w->shown.at, i) < EPHEMERAL_PORT) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Returns true if the program is there for the port that it has lost. A login callback or a
+ * browser driver has a port too. */
+static bool
+was_purpose(const struct worker *w, bool has_exited)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	if (conf->listen_len > 0 || requirement_needs_port(conf) || w->shown.follows_server) {
+		return true;
+	}
+	/* A server has crashed behind a watcher. A helper usually has a port that the kernel chose, and
+	 * may keep it for any length of time. */
+	if (has_exited) {
+		return had_fixed_address(w);
+	}
+	return w->app->core->now_us >= w->shown.opened_us + PURPOSE_US;
+}
+
 void
 serverloss_on_gone(struct worker *w, bool has_exited)
 {
 	struct app *a = w->app;
 
 	if (!serverloss_is_possible(w)) {
+		return;
+	}
+	if (!was_purpose(w, has_exited)) {
+		w->shown.has_dropped_port = true;
 		return;
 	}
 	w->shown.server_gone_us = a->core->now_us;
@@ -56,6 +94,8 @@ serverloss_on_gone(struct worker *w, bool has_exited)
 void
 serverloss_on_listens(struct worker *w)
 {
+	w->shown.opened_us = w->app->core->now_us;
+	w->shown.has_dropped_port = false;
 	if (w->shown.server_gone_us != 0) {
 		w->shown.server_gone_us = 0;
 		app_touch(w->app);

@@ -4,8 +4,12 @@
  * A file watcher or a script outlives the server that it has started, and a Node.js app can close
  * its server while a timer keeps it alive. No process of the master's exits then, but nobody accepts.
  *
- * Such a worker is not ready until it listens again. It is not stopped for that, because a watcher
- * may be about to start the server again. In a rollout, the old workers keep standing by, and the
+ * A port that was only incidental does not count. A program is a server if it has `listen`, a check
+ * on its port, or a predecessor that kept its port. Otherwise, a port that it has closed counts if it
+ * was open for five seconds. A port whose process has exited counts unless the kernel may have chosen it.
+ *
+ * A worker that has lost its server is not ready until it listens again. It is not stopped for that,
+ * because a watcher may be about to start the server again. In a rollout, the old workers keep standing by, and the
  * start has failed if the server does not come back. A program that has only tested its port gets
  * all of ready_timeout for that. One that closes a port holds no rollout if its predecessor had none.
  */
