@@ -781,7 +781,7 @@ static const struct {
     /* readiness */
     {"script: 'server.js', instances: 2, wait_ready: true",
         "ready = channel\nready_timeout = 3s\nready_assumed = yes\n" CLUSTER},
-    {"script: 'server.js', wait_ready: true", "ready = channel\ntake = fds\nnode_primary = yes\n" FORK},
+    {"script: 'server.js', wait_ready: true", "ready = channel\n!take = fds\nnode_primary = yes\n" FORK},
     {"script: 'x.py', wait_ready: true", FORK "!ready =\nnote wait_ready"},
     {"script: 'server.js', min_uptime: 5000", "ready = uptime:5s"},
     {"script: 'server.js', min_uptime: '2m'", "ready = uptime:2m\nready_timeout = 3m"},
@@ -1199,6 +1199,7 @@ static const struct {
     {"command=/bin/x\nnumprocs=2\nnumprocs_start=7", "[app:p]\nworkers = 2\nnotes 0"},
     {"command=/bin/x\nnumprocs=2\ndirectory=/d/%(process_num)d", "[app:p-0]\ndirectory = /d/1"},
     {"command=/bin/x %(process_num)03d\nnumprocs=100", "command = /bin/x 00%(slot)\nnote numprocs"},
+    {"command=/bin/x", "handover = after\nhold_unix_socket = yes"},
     {"command=/bin/x\nnumprocs=many", "workers = 1\nnote numprocs"},
     {"command=/bin/x\nenvironment=A=\"1,2\",B=x, C='a b' , D=\"%(program_name)s\"",
         "A = 1,2\nB = x\nC = a b\nD = p"},
@@ -1490,13 +1491,13 @@ START_TEST(servers_of_an_ordinary_user_keep_their_port_in_a_reload)
 	/* brood opens the port, or Node asks for it. */
 	expect("Procfile", "web: node server.js\n", NULL, "no_new_privs = no");
 	expect("pm2", "{script: 'a.js'}", NULL, "no_new_privs = no");
-	/* A primary keeps sudo, and gives up its port for the time of a reload. */
+	/* A primary binds its port like any other program. */
 	expect("pm2", "{script: 'a.js', wait_ready: true}", NULL,
-	    "node_primary = yes\ntake = fds\nno_new_privs = no");
+	    "node_primary = yes\n!take = fds\nno_new_privs = yes");
 	expect("supervisord", "[program:a]\ncommand=node server.js\n", NULL,
-	    "node_primary = yes\nno_new_privs = no");
-	expect("supervisord", "[program:a]\ncommand=node server.js\nbrood.handover=beside\n", NULL,
-	    "no_new_privs = yes");
+	    "node_primary = yes\nno_new_privs = yes");
+	expect("supervisord", "[program:a]\ncommand=node server.js\nbrood.no_new_privs=no\n", NULL,
+	    "no_new_privs = no");
 	world.is_restricted = false;
 	expect("supervisord", "[program:a]\ncommand=python3 -m http.server\n", NULL,
 	    "no_new_privs = no");

@@ -331,7 +331,8 @@ add_fork_node(struct pm2 *p)
 	bool is_tool = program->is_node_tool;
 	/* serve moves to a random port if its own accepts a connection, so brood must not hold that port. */
 	bool probes_port = is_tool && strcmp(program->name, "serve") == 0;
-	bool is_held = (is_tool || uses_messages(p)) && !probes_port && can_hold_port(p);
+	/* An app that reports when it is ready expects to lose no request, even if that costs it sudo. */
+	bool is_held = !probes_port && (uses_messages(p) || (is_tool && can_hold_port(p)));
 
 	/* Only a cluster worker gets the "shutdown" message. */
 	if (!program->keeps_wrapper && pm2_is_true(pm2_get(p, "shutdown_with_message"))) {

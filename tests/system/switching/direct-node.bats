@@ -254,6 +254,29 @@ prints() {
 	json_holds "any(.apps[0].listeners[]; .address | endswith(\":$PORT\"))" <<< "$(brood status web --json)"
 }
 
+# In this user namespace, brood has no privileges, but can still read the build directory.
+as_ordinary_user() {
+	unshare --map-user=65534 --map-group=65534 "$@"
+}
+
+holds_port() {
+	json_holds "any(.apps[0].listeners[]; .address | endswith(\":$PORT\"))" <<< "$(brood status web --json)"
+}
+
+@test "an ordinary user's primary keeps its port too, from supervisord or with wait_ready" {
+	need jq unshare
+	as_ordinary_user true || skip "no user namespaces"
+	printf '%s\n' '[program:web]' 'command=node server.js' "directory=$PWD" numprocs=2 \
+		'process_name=web%(process_num)d' > supervisord.conf
+	app "wait_ready: true"
+	for file in supervisord.conf ecosystem.config.js; do
+		as_ordinary_user brood start "$file" --timeout 5m
+		fact_is primary true
+		retry_until 30 holds_port
+		as_ordinary_user brood delete "$file"
+	done
+}
+
 @test "a primary finishes a long request in a reload, but does not wait for a WebSocket" {
 	need_root
 	cat > slow.js << END
