@@ -39,6 +39,9 @@ AM_TESTS_ENVIRONMENT = \
 
 # More flags for the unit tests' own code. Check's macros take six times as long to compile with -O2 as with -O0.
 tests/unit/%.o: CFLAGS += $(UNIT_TEST_FLAGS)
+# Automake compiles the shared fixtures again for each unit test that has flags of its own.
+tests/lib/unit_check_%.o: CFLAGS += $(UNIT_TEST_FLAGS)
+tests/fuzz/%.o: CFLAGS += $(UNIT_TEST_FLAGS)
 tests/unit/%.o: AM_CPPFLAGS += -include $(top_srcdir)/tests/unit/mark_points.h
 
 # "make check" runs the short suite, and "make check-all" both. Plain tests look at texts, at the compiler or

@@ -18,18 +18,30 @@
 BAD_SQL='ALTER TABLE no_such_table ADD x int'
 
 as_user() {
-	if [ "$(id -u)" = 0 ]; then
+	if [ "$EUID" = 0 ]; then
 		setpriv --reuid 65534 --regid 65534 --clear-groups "$@" 3>&-
 	else
 		"$@" 3>&-
 	fi
 }
 
+# create_once DIR COMMAND...: the command creates that directory. Later tests of the same file get a copy.
+create_once() {
+	local kept=$BATS_FILE_TMPDIR/${1##*/}
+
+	if [ -d "$kept" ]; then
+		cp -a "$kept" "$1"
+	else
+		"${@:2}" &> "$T/${1##*/}.log"
+		cp -a "$1" "$kept"
+	fi
+}
+
 stack_install() {
 	local bin
 
-	env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS \
-		make -s -C "$top_builddir" install-exec DESTDIR="$T/root" &> "$T/installed"
+	create_once "$T/root" env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS \
+		make -s -C "$top_builddir" install-exec DESTDIR="$T/root"
 	bin=$(find "$T/root" -path '*/bin/brood')
 	PATH=${bin%/*}:$PATH
 	# `brood enable` must leave the machine's systemd alone.
@@ -53,7 +65,8 @@ stack_open() {
 	mkdir -p "$DIR/releases" "$HOME" "$XDG_STATE_HOME" "$XDG_CONFIG_HOME"
 	[ "$(id -u)" != 0 ] || chown -R 65534:65534 "$T"
 	cd "$DIR" || return 1
-	as_user "$PG_BIN/initdb" -A trust -D data/postgres --no-sync > "$T/initdb.log"
+	as_user mkdir data
+	create_once data/postgres as_user "$PG_BIN/initdb" -A trust -D data/postgres --no-sync
 }
 
 stack_close() {

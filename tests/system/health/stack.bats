@@ -282,7 +282,9 @@ listen = none"
 # that thread within a few milliseconds. Without preemption, the dump does not depend on the machine's load.
 # A garbage collection would then wait for the loop forever.
 go_web() {
-	(cd "$HANG" && GOCACHE=${GOCACHE:-$T/cache} go build -o "$T/server" main.go)
+	[ -e "$BATS_FILE_TMPDIR/server" ] ||
+		(cd "$HANG" && GOCACHE=${GOCACHE:-$T/cache} go build -o "$BATS_FILE_TMPDIR/server" main.go)
+	cp "$BATS_FILE_TMPDIR/server" "$T"
 	PATH=$T/bin:$PATH web "env GODEBUG=asyncpreemptoff=1 GOGC=off GOMAXPROCS=2 $T/server $1" "${2:-}"
 	hang /
 }
@@ -312,9 +314,14 @@ go_web() {
 	says 'blocked in a running goroutine \(Go did not print its stack\)' why web
 }
 
-@test "Java: the stuck thread is named without a dump in the log, and after an abort" {
+need_hang_class() {
 	need java javac
-	javac -J-XX:TieredStopAtLevel=1 -d "$T" "$HANG/Hang.java"
+	[ -e "$BATS_FILE_TMPDIR/Hang.class" ] || javac -J-XX:TieredStopAtLevel=1 -d "$BATS_FILE_TMPDIR" "$HANG/Hang.java"
+	cp "$BATS_FILE_TMPDIR/Hang.class" "$T"
+}
+
+@test "Java: the stuck thread is named without a dump in the log, and after an abort" {
+	need_hang_class
 	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -Djava.io.tmpdir=$T -cp $T Hang" "watchdog = 2s"
 	soon 'at Hang.main \(Hang.java:18\)' stack web --verbose
 	hang /
@@ -324,8 +331,7 @@ go_web() {
 }
 
 @test "Java: a sandboxed JVM has temporary files and a stack" {
-	need java javac
-	javac -J-XX:TieredStopAtLevel=1 -d "$T" "$HANG/Hang.java"
+	need_hang_class
 	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -cp $T Hang" "sandbox = try
 sandbox_read = ."
 	hang /
