@@ -83,8 +83,10 @@ break_busy_job() {
 
 @test "after a busy program has crashed while loading, a restart waits for it again" {
 	break_busy_job
+	NAME=brood
+	mark_events
 	brood start job || true
-	retry_until 30 eval "brood events -n 100 | grep -q 'exit 3'"
+	await_event worker_exit 'text=.*exit 3.*'
 	run -1 brood restart job
 	[[ $output == *'exit 3'* ]]
 }

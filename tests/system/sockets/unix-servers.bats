@@ -1080,9 +1080,10 @@ END
 	sed -i '$a s.shutdown(socket.SHUT_RDWR); open("listens", "w").write(str(s.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN)))' app.py
 	brood start -a web -n 1 --no-offer -- python3 app.py app.sock
 	# The first worker runs without the preload module, so its socket has to be replaced.
+	mark_events
 	ctl reload
-	retry_until 30 eval 'ctl events | grep -q "a worker shut down the socket"'
-	retry_until 30 eval '[[ $(ctl events) == *"generation 3 serves"* ]]'
+	await_event '.*' 'text=.*a worker shut down the socket.*'
+	await_event '.*' 'text=.*generation 3 serves.*'
 	retry_until 30 left_all
 	is_served
 	reloads_without_loss
