@@ -53,6 +53,13 @@ deploy_from() {
 	(cd "$1" && brood deploy "${@:2}")
 }
 
+# A deploy waits neither for a worker that is ready after a delay, nor for the log writers to open their files.
+deploy_until_logged() {
+	deploy_from "$1"
+	retry_until 20 grep -qs 'line [0-9]' "$1/log/web.log"
+	retry_until 20 test -s "$1/log/master.log"
+}
+
 rotated_files() {
 	find shared/log -name 'web.log.*' ! -name '*.part' | wc -l
 }
@@ -269,7 +276,7 @@ refused_release_takes_no_line() {
 
 @test "the logs follow the link once the release that serves is pruned" {
 	add_own_release 1
-	deploy_from current
+	deploy_until_logged current
 	add_own_release 2
 	retry_until 20 rm -rf releases/1
 	logs_to 2
@@ -278,7 +285,7 @@ refused_release_takes_no_line() {
 
 @test "status and why say so while the log's directory is gone" {
 	add_release 1
-	deploy_from current
+	deploy_until_logged current
 	retry_until 20 rm -rf shared/log
 	retry_until 20 status_mentions 'log lines are being lost'
 	[[ $(ctl why web) == *"log lines are being lost: $T/releases/1/log/web.log"* ]]
@@ -299,7 +306,7 @@ keeps_logging() {
 
 @test "the logs stay with a project that has been renamed" {
 	add_release 1
-	deploy_from releases/1
+	deploy_until_logged releases/1
 	mv releases/1 releases/moved
 	keeps_logging releases/moved/log
 }
@@ -307,7 +314,7 @@ keeps_logging() {
 @test "the logs stay with the release after its link has been removed" {
 	add_release 1
 	echo 'log_mkdir = yes' >> current/brood.conf
-	deploy_from current
+	deploy_until_logged current
 	rm current
 	keeps_logging releases/1/log
 	[ ! -e current ]
