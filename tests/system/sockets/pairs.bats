@@ -151,6 +151,7 @@ is_nonblocking() {
 	start_master
 	retry_until 20 is_nonblocking "$(worker 0)"
 	ctl reload web
+	await_children "$MASTER"
 	retry_until 20 is_nonblocking "$(worker 1)"
 	stop_master
 	COMMAND="$TOOLS_DIR/unaware" web_conf 2 "[env:web]
@@ -161,6 +162,7 @@ BLOCKING = 1"
 		run ! is_nonblocking "$(worker 1)"
 	done
 	ctl reload web
+	await_children "$MASTER"
 	[ -n "$(ask)" ]
 	run ! is_nonblocking "$(worker 1)"
 	stop_master
