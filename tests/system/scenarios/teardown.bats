@@ -76,6 +76,7 @@ teardown_reports() {
 
 @test "a sanitizer's report or a failed assertion fails the test, wherever it is written" {
 	need cc
+	unset LAG_SEED LD_PRELOAD # AddressSanitizer refuses to run behind the laggard
 	cat > faulty.c <<-'END'
 		#include <assert.h>
 		#include <limits.h>
