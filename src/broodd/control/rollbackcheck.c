@@ -17,6 +17,7 @@
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
 #include "lib/cmdline/codeword.h"
 #include "lib/linux/proc.h"
 #include "lib/log/log.h"
@@ -160,15 +161,18 @@ worker_runs_abandoned(struct inspection *in, pid_t worker)
 }
 
 static bool
-app_runs_abandoned(const struct core *c, const struct abandoned *note, struct inspection *ret)
+app_runs_abandoned(struct loop *l, const struct abandoned *note, struct inspection *ret)
 {
-	const struct app *a = core_find_app(c, note->app);
+	const struct app *a = core_find_app(l->core, note->app);
 
 	ret->left = note->release;
 	for (unsigned i = 0; a && i < a->target_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
 		if (!w || w->pid <= 0 || w->id <= note->last_worker)
+			continue;
+		/* A worker can be ready after a delay while it still has the master's directory. */
+		if (procs_is_before_exec(l, w->id))
 			continue;
 		ret->restored = launch_get_release(w->generation->launch);
 		if (ret->restored->id.code != ret->left->id.code &&
@@ -218,7 +222,7 @@ rollbackcheck_review(struct loop *l, const struct action *a, struct action *fail
 	    note && a->reply.code == REPLY_DONE; note = note->next) {
 		struct str text = {0};
 
-		if (note->request != a->reply.request || !app_runs_abandoned(l->core, note, &in))
+		if (note->request != a->reply.request || !app_runs_abandoned(l, note, &in))
 			continue;
 		str_addf(
 		    &text, "the rollback is incomplete: %s still uses %s", note->app, in.found);

@@ -110,3 +110,18 @@ has_laggard() {
 	await_event worker_ready slot=1
 	run -1 has_event_since_mark worker_ready slot=3
 }
+
+@test "a rollback does not take the master's directory for that of a worker that is late" {
+	local release
+
+	lag 1 1500
+	mkdir -p releases/{1,2}
+	for release in 1 2; do
+		printf '%s\n' '[master]' 'name = brood' '[app:job]' 'command = sleep 600' 'workers = 4' 'listen = none' \
+			'ready = delay:1ms' 'min_uptime = 1ms' > "releases/$release/brood.conf"
+		ln -sfn "releases/$release" current
+		(cd current && brood deploy 3>&-)
+	done
+	[ "/proc/$(ctl pid)/cwd" -ef releases/2 ]
+	ctl rollback
+}
