@@ -230,7 +230,8 @@ workers_are() {
 @test "delete stops the workers that a killed master and keeper left" {
 	brood start -a bot -l none --set ready=delay:50ms -- sleep 600
 	master=$(brood pid) worker=$(brood pid bot)
-	keeper=$(retry_until 20 pgrep -P "$master" -f 'broodd: keeper')
+	await_children "$master" # until its exec, a child holds the master's lock
+	keeper=$(pgrep -P "$master" -f 'broodd: keeper')
 	freeze "$master" "$keeper"
 	kill -KILL "$master" "$keeper"
 	retry_until 20 ended "$master"
