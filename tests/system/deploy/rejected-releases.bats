@@ -473,6 +473,7 @@ job_runs() {
 	retry_until 30 brood status -i shop
 	release 2 'exit 1'
 	run -1 brood deploy
+	retry_until 30 brood status -i shop # the previous version is starting again
 	before=$(grep -c "$T/mount" "$T/trace")
 	run -0 brood status -i shop
 	[[ $output == *"release 2, which was rejected"* ]]
