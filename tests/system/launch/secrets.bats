@@ -270,7 +270,7 @@ served_no_secret() {
 		secret_app probed 'node failing.cjs' "listen = 127.0.0.1:$PORT" \
 			"probe = http:/health?token=$MARK" 'probe_interval = 1s' 'probe_failures = 1'
 		LINK=current secret_app linked "$T/idle" "release = $T/check" 'ready = delay:1ms'
-		secret_app inplace "sh -c 'test -e $T/well && exec $T/idle'" "ready = exec:$T/check"
+		secret_app inplace "sh -c 'test -e $T/well && exec $T/idle'" "ready = exec:$T/check" 'handover = beside'
 	)
 	retry_until 60 page_shows probed 'any(.last_deaths[]; .cause == "probe")'
 	ctl stop probed
