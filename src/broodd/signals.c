@@ -21,6 +21,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/releases/history.h"
+#include "broodd/releases/origin.h"
 #include "broodd/master.h"
 #include "broodd/restore.h"
 #include "broodd/upgrade/upgrade.h"
@@ -84,6 +85,7 @@ struct signals {
 	uint64_t ended_us;
 	request_id reload; /* the reload that a signal started; 0 = none */
 	bool reload_again; /* another reload follows, since HUP came meanwhile (S4) */
+	bool awaits_verdict; /* a reload follows the trial of a built release */
 };
 
 /* libuv does not report who sent a signal, so a handler in front of libuv's looks at that. For TERM,
@@ -173,6 +175,13 @@ reload(struct loop *l)
 		s->reload_again = true;
 		return;
 	}
+	/* A signal has no exit code, so its sender would not learn of a refusal. */
+	if (origin_is_trying_built(l)) {
+		s->awaits_verdict = true;
+		tell(l, LOG_LEVEL_INFO, "reload_waiting", NULL, "the reload waits for the deploy of %s",
+		    origin_trial_directory(l));
+		return;
+	}
 	history_begin_hangup(l);
 	/* Set s->reload first, because the reply may come before configure_again() returns. */
 	request = s->reload = replies_expect(l, on_reloaded, s);
@@ -183,6 +192,18 @@ reload(struct loop *l)
 		replies_forget(l, request);
 		s->reload = 0;
 	}
+}
+
+void
+signals_on_step(struct loop *l)
+{
+	struct signals *s = l->master->signals;
+
+	if (!s || !s->awaits_verdict || origin_trial_directory(l))
+		return;
+	s->awaits_verdict = false;
+	if (l->core->shutdown == SHUTDOWN_NONE)
+		(void)raise(SIGHUP); /* as in on_reloaded() */
 }
 
 static void

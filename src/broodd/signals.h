@@ -21,6 +21,8 @@ void signals_hold_early(void);
  * (S10), and blocks only signals that signals_init() handles and unblocks. */
 void signals_set_own(bool has_workers);
 int signals_init(struct loop *l, struct err *e);
+/* Call this after each step of the core. Carries out a HUP that had to wait for a release's trial. */
+void signals_on_step(struct loop *l);
 void signals_done(struct loop *l);
 /* Prints one line for each signal: name, action, verb of brood(1) or "-", and description,
  * separated by tabs. */

@@ -138,7 +138,7 @@ APP = {
     "slots": List(SLOT), "spares": List(SPARE),
 }
 FAILURE_KIND = {
-    "kind": one_of("refused release_command not_started exit signal out_of_memory not_ready "
+    "kind": one_of("refused build release_command not_started exit signal out_of_memory not_ready "
                    "health_check http_errors other"),
     "app?": TEXT, "status?": COUNT,
 }
@@ -146,7 +146,7 @@ STATUS = {
     "version": TEXT, "protocol": COUNT, "name": TEXT, "pid": COUNT, "adhoc": BOOL,
     "started": TIME, "uptime_ms": COUNT, "config": TEXT, "directory": TEXT, "run_dir": TEXT,
     "state": one_of("running stopping"), "cpus": COUNT, "limits_memory": BOOL,
-    "limits_cpu?": BOOL,
+    "limits_cpu?": BOOL, "live_directory?": TEXT, "trial_directory?": TEXT,
     "needed_releases?": List({"release": TEXT}), "deploys?": {"ok": COUNT, "failed": COUNT},
     "last_deploy?": {"time": TIME, "command": one_of("deploy reload rollback"), "release?": TEXT,
                      "app?": TEXT, "outcome": one_of("running ok failed unknown"),

@@ -18,6 +18,7 @@
 
 struct changes;
 struct err;
+struct failed_attempt;
 struct line_record;
 struct loop;
 struct rollout_wish;
@@ -41,6 +42,8 @@ struct control_host {
 	/* Called around each request, for the history: see broodd/releases/history.h. Both may be NULL. */
 	bool (*begin_request)(struct loop *l, const json_t *request, int client_fd);
 	void (*end_request)(struct loop *l, const struct err *refusal);
+	int (*add_failed_attempt)(
+	    struct loop *l, const struct failed_attempt *attempt, int client_fd, struct err *e);
 	/* Called before queued output is written to the clients. May be NULL. */
 	void (*before_writing)(struct loop *l);
 	/* Called for each line that a step writes (api/stepfeed.h). May be NULL. */

@@ -15,6 +15,7 @@
 
 struct action;
 struct err;
+struct failed_attempt;
 struct inherited_core;
 struct loop;
 
@@ -32,6 +33,10 @@ void history_begin_hangup(struct loop *l);
 /* Call this when the core has the command's requests. refusal: why one could not be made, or NULL.
  * Only its redacted text is recorded. */
 void history_end(struct loop *l, const struct err *refusal);
+/* Records a failed deploy of all apps, and reports the event `not_deployed`. Returns 0, or -EBUSY with e if that
+ * entry would hide a deploy, reload or rollback that is under way. */
+int history_add_failed_attempt(
+    struct loop *l, const struct failed_attempt *attempt, int client_fd, struct err *e);
 /* Call this before each action is performed, and again if a reply turns into a failure. */
 void history_on_action(struct loop *l, const struct action *a);
 
