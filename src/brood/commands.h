@@ -52,16 +52,18 @@ int cmd_deploy(const struct cli *cli, struct target *t);
  * master has them all. */
 bool deploy_together(const struct cli *cli, const json_t *names, int *ret_code);
 
+/* lifecycle.c */
+int cmd_restart(const struct cli *cli, struct target *t);
+int cmd_stop(const struct cli *cli, struct target *t);
+int cmd_shutdown(const struct cli *cli, struct target *t);
+
 /* change.c: the master is told to do something. */
 int cmd_reload(const struct cli *cli, struct target *t);
 int cmd_top(const struct cli *cli, struct target *t); /* topverb.c */
-int cmd_restart(const struct cli *cli, struct target *t);
 int cmd_rollback(const struct cli *cli, struct target *t);
 int cmd_history(const struct cli *cli, struct target *t); /* historyverb.c */
 int cmd_run_now(const struct cli *cli, struct target *t);
 int cmd_start_app(const struct cli *cli, struct target *t);
-int cmd_stop(const struct cli *cli, struct target *t);
-int cmd_shutdown(const struct cli *cli, struct target *t);
 int cmd_scale(const struct cli *cli, struct target *t);
 int cmd_drain(const struct cli *cli, struct target *t);
 int cmd_resume(const struct cli *cli, struct target *t);

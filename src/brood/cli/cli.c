@@ -229,6 +229,12 @@ cli_print_documents(void)
 }
 
 bool
+cli_is_verb(const struct cli *cli, const char *name)
+{
+	return strcmp(cli->verb->name, name) == 0;
+}
+
+bool
 cli_has_setting(const struct cli *cli, const char *head)
 {
 	for (size_t i = 0; i < cli->set.len; i++)

@@ -127,6 +127,8 @@ void cli_pass_documents(const struct cli *cli, json_t *outer, bool is_wanted);
 void cli_print_documents(void);
 /* Returns true if the command line has -e, --set or --update-env. */
 bool cli_changes_app(const struct cli *cli);
+/* Returns true if the command is the verb of that name, by whichever alias. */
+bool cli_is_verb(const struct cli *cli, const char *name);
 /* Returns true if a --set begins with head, such as "directory=". */
 bool cli_has_setting(const struct cli *cli, const char *head);
 /* Returns true if the command line has an option that only makes sense with a command, apart from

@@ -30,7 +30,6 @@
 #include "brood/report/progress.h"
 #include "brood/report/summary.h"
 #include "brood/start/edit.h"
-#include "brood/start/savedverb.h"
 #include "brood/target/project.h"
 #include "brood/target/saved.h"
 #include "brood/target/served.h"
@@ -473,8 +472,6 @@ restart_changed(const struct cli *cli, struct target *t, struct change *ch)
 {
 	struct failure f = {0};
 
-	if (target_is_down(t))
-		return cmd_deploy(cli, t);
 	if (t->slot != TARGET_ALL_SLOTS)
 		return cli_fail(cli, CLI_USAGE, "-e and --update-env apply to a whole app, not to a slot");
 	if (instance_get_status(&t->instance, 0, &f) < 0)
@@ -486,14 +483,12 @@ restart_changed(const struct cli *cli, struct target *t, struct change *ch)
 }
 
 int
-cmd_restart(const struct cli *cli, struct target *t)
+restart_on_master(const struct cli *cli, struct target *t)
 {
 	struct change ch = {.method = "restart", .app = t->app, .waits = true, .summary = true};
 
 	if (cli_changes_app(cli))
 		return restart_changed(cli, t, &ch);
-	if (target_is_down(t))
-		return savedverb_start(cli, t);
 	if (t->slot != TARGET_ALL_SLOTS)
 		return restart_slot(cli, t, t->app, t->slot);
 	ch.params = t->app ? json_object() : json_pack("{s:b}", "all", 1);
@@ -616,10 +611,8 @@ stop_app(const struct cli *cli, struct target *t, const char *app)
 }
 
 int
-cmd_stop(const struct cli *cli, struct target *t)
+stop_on_master(const struct cli *cli, struct target *t)
 {
-	if (target_is_down(t))
-		return savedverb_stop(cli, t);
 	if (t->name)
 		return stop_app(cli, t, t->name);
 	if (json_is_true(json_object_get(client_hello(t->instance.client), "adhoc")))
@@ -709,12 +702,6 @@ shut_down_master(const struct cli *cli, struct target *t)
 	progress_free(course.progress);
 	failure_done(&f);
 	return code;
-}
-
-int
-cmd_shutdown(const struct cli *cli, struct target *t)
-{
-	return cli->all ? savedverb_shutdown_all(cli, t) : shut_down_master(cli, t);
 }
 
 static bool

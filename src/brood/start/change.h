@@ -15,6 +15,9 @@ int apply_to_master(const struct cli *cli, struct target *t);
 int deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text);
 /* Starts the app t->name, with is_automatic not on a rejected release. Returns the exit code. */
 int start_on_master(const struct cli *cli, struct target *t, bool is_automatic);
+/* `brood restart` and `brood stop` on the connected master. Both return the exit code. */
+int restart_on_master(const struct cli *cli, struct target *t);
+int stop_on_master(const struct cli *cli, struct target *t);
 /* Shuts down the connected master. Returns the exit code. */
 int shut_down_master(const struct cli *cli, struct target *t);
 

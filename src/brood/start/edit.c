@@ -9,7 +9,6 @@
 
 #include "brood/cli/cli.h"
 #include "brood/cli/session.h"
-#include "brood/commands.h"
 #include "brood/target/conffile.h"
 #include "lib/proto/foreign.h"
 #include "lib/util/cwd.h"
@@ -26,7 +25,7 @@ edit_init(const struct cli *cli, struct edit *ret, struct failure *f)
 	    .settings = cli->set.items,
 	    .directory = ret->directory,
 	    .variables = cli->variables.items,
-	    .keeps_inherited = cli->verb->run == cmd_restart,
+	    .keeps_inherited = cli_is_verb(cli, "restart"),
 	};
 	if (!cli->update_env)
 		return 0;

@@ -5,6 +5,9 @@ src_brood_libcli_a_SOURCES += \
 	src/brood/start/deploy.c \
 	src/brood/start/edit.c \
 	src/brood/start/edit.h \
+	src/brood/start/lifecycle.c \
+	src/brood/start/newmaster.c \
+	src/brood/start/newmaster.h \
 	src/brood/start/offerwait.c \
 	src/brood/start/offerwait.h \
 	src/brood/start/savedverb.c \

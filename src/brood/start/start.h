@@ -1,6 +1,5 @@
 /*
- * start: what `brood start` does after the command line is understood. The verbs that start a saved
- * instance again call it, too.
+ * start: the parts of `brood start` and `brood run` that other commands use.
  */
 #ifndef BROOD_CLI_START_H
 #define BROOD_CLI_START_H
@@ -8,19 +7,8 @@
 #include <jansson.h>
 
 struct cli;
-struct start;
 struct str;
 struct target;
-
-/* Starts a master in the background, waits for its workers, and prints the outcome. Both functions
- * return the exit code. */
-
-/* text: a configuration as recipe_add() makes it. */
-int start_from_text(
-    const struct cli *cli, struct start *start, const char *instance, const struct str *text);
-/* config: the path of a configuration file. instance: NULL for the name that the file gives. */
-int start_from_file(
-    const struct cli *cli, struct start *start, const char *config, const char *instance);
 
 /* Starts the command in t->words. With `replaces`, as for `brood deploy`, a running app of that name gets a
  * rollout instead of being an error. Returns the exit code. */
@@ -33,11 +21,6 @@ int start_run_text(
 /* Finds what the method "context" would return for an app of a brood.conf or Procfile that has no master.
  * Returns CLI_OK with a new reference in *ret, or another exit code after explaining it. */
 int start_find_context(const struct cli *cli, const char *file, const char *app, json_t **ret);
-
-/* Removes the file that an earlier start_from_text() left in run_dir, unless a master of that name
- * holds its lock. The file has an environment that nobody needs any more, and `reload --update-env`
- * would take it for that of a later `brood run`. */
-void start_forget_text(const char *run_dir, const char *name);
 
 /* For a command line that names no file: prints a hint if the current directory has a PM2 ecosystem file. */
 void start_hint_at_ecosystem(const struct cli *cli);

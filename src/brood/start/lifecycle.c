@@ -1,0 +1,28 @@
+/*
+ * lifecycle: `brood restart`, `stop` and `shutdown`. Each goes to the running master, or else to the saved instance.
+ */
+#include "brood/cli/cli.h"
+#include "brood/commands.h"
+#include "brood/start/change.h"
+#include "brood/start/savedverb.h"
+#include "brood/target/resolve.h"
+
+int
+cmd_restart(const struct cli *cli, struct target *t)
+{
+	if (!target_is_down(t))
+		return restart_on_master(cli, t);
+	return cli_changes_app(cli) ? cmd_deploy(cli, t) : savedverb_start(cli, t);
+}
+
+int
+cmd_stop(const struct cli *cli, struct target *t)
+{
+	return target_is_down(t) ? savedverb_stop(cli, t) : stop_on_master(cli, t);
+}
+
+int
+cmd_shutdown(const struct cli *cli, struct target *t)
+{
+	return cli->all ? savedverb_shutdown_all(cli, t) : shut_down_master(cli, t);
+}
