@@ -33,7 +33,7 @@ int target_check_command(const struct app *running, const struct conf_app *app, 
 /* app is a section of conf. */
 int target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
     const struct rollout_wish *wish, struct core_target *ret, struct err *e);
-/* For a remembered release whose generation is_unprepared. */
+/* For the release and the settings of g. It reads no configuration file. */
 int target_prepare(
     struct loop *l, const struct generation *g, struct core_target *ret, struct err *e);
 /* For the code of g, a remembered release, with the only app of conf. It opens no socket yet. */

@@ -229,6 +229,8 @@ rollout_is_active(const struct app *a)
 uint64_t
 rollout_probation_ms(const struct app *a)
 {
+	if (a->rollout.to->is_refresh)
+		return 0;
 	/* If a rollback failed its probation, the release that the user is escaping would come back. */
 	return a->ops->step.undoes ? 0 : a->rollout.to->conf->probation_ms;
 }

@@ -34,8 +34,10 @@ generation_new(const struct core_target *t, unsigned number)
 		return NULL;
 	g->number = number;
 	generation_take_launch(g, t);
-	g->brought.is_rollback = g->released = t->undoes;
+	g->brought.is_rollback = t->undoes;
+	g->released = t->undoes || t->is_refresh;
 	g->is_built = t->is_built;
+	g->is_refresh = t->is_refresh;
 	g->intent = t->intent;
 	g->retries = t->retries;
 	g->ends_scale = t->ends_scale;
