@@ -147,6 +147,7 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		cli->output = value;
 		return 0;
 	case FLAG_FORCE:
+	case FLAG_FORCE_DEPLOY:
 	case FLAG_FORCE_SNAPSHOT:
 		cli->force = true;
 		return 0;

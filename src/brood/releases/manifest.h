@@ -20,6 +20,8 @@ struct manifest {
 
 /* Appends the stored form of one file: "SIZE SECONDS NANOSECONDS PATH" and a NUL. */
 void manifest_add_record(struct str *out, const char *path, const struct stat *st);
+/* Returns the path in such a record. */
+const char *manifest_path_of(const char *record);
 /* Takes any bytes. A damaged record matches no file. Returns 0 or -ENOMEM; call manifest_done() in either case. */
 int manifest_parse(const char *text, size_t len, struct manifest *ret);
 void manifest_done(struct manifest *m);
