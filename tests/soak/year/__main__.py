@@ -7,7 +7,7 @@ brood and node must be in PATH. A step is an action, or two that overlap, as in 
     plan.py      draws the steps       commands.py, faults.py   the actions       walk.py      takes a step
     project.py   the files             app.py, web.cjs          the programs      visitors.py  the requests
     model.py     what should run       oracle.py, logs.py       the checks        excuses.py   their exceptions
-    built.py     the files, if brood builds the releases
+    built.py     the files, if brood builds the releases        during.py    commands during its builds and trials
 
 The exit code is 0 if brood kept its promises, 1 if not, and 2 if the run could not finish. Unless it is 0, the run's
 directory is kept.

@@ -3,6 +3,7 @@
 The file `release` has the release's number, kind and schema. A program records its start in notes/journal, and each
 request in notes/taken. It numbers its log lines, and keeps the last number in counts/. The servers call bind()
 themselves and do not handle SIGTERM, so they depend on brood for draining. SIGUSR2 makes them hang.
+If the release has a file `tally`, single counts its requests there, and saves it by renaming.
 """
 
 import _thread
@@ -16,6 +17,7 @@ import time
 
 APP, TOP, SETTINGS = sys.argv[1], os.environ["TOP"], os.environ["SETTINGS"]
 RELEASE, KIND, SCHEMA = open(os.path.join(os.path.dirname(__file__), "release")).read().split()
+TALLY, TALLY_LOCK = os.path.join(os.path.dirname(__file__), "tally"), _thread.allocate_lock()
 
 
 def note(file: str, text: str) -> None:
@@ -52,6 +54,22 @@ class Log:
                 os.pwrite(self.counter, line.ljust(40).encode(), 0)
 
 
+def save_tally() -> None:
+    """The file has a line for each of the last workers. notes/saved-PID repeats what that worker has saved."""
+    if APP != "single" or not os.path.lexists(TALLY):
+        return
+    with TALLY_LOCK:
+        with open(TALLY) as file:
+            tally = dict(map(str.split, file))
+        count = tally[str(os.getpid())] = str(int(tally.get(str(os.getpid()), 0)) + 1)
+        with open(f"{TALLY}.tmp", "w") as file:
+            file.writelines(f"{pid} {n}\n" for pid, n in [*tally.items()][-100:])
+        os.rename(f"{TALLY}.tmp", TALLY)
+        copy = os.open(f"{TOP}/notes/saved-{os.getpid()}", os.O_WRONLY | os.O_CREAT)
+        os.write(copy, count.ljust(12).encode())
+        os.close(copy)
+
+
 def migrate() -> None:
     time.sleep(0.2)
     if refusals := last_note("refusals"):
@@ -84,6 +102,7 @@ def answer(connection: socket.socket, log: Log) -> None:
             _, _, number, ms = request.split()[1].decode().split("/")
             note("taken", f"{number} {os.getpid()}")
             log.write(1, 1)
+            save_tally()
             time.sleep(int(ms) / 1000)
             body = f"{RELEASE} {SETTINGS} {os.getpid()} {number}"
             connection.sendall(f"HTTP/1.1 200 OK\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
@@ -116,4 +135,5 @@ elif APP == "db":
 elif APP == "jobs":
     work(Log())
 elif APP != "cron":
+    save_tally()
     serve(os.environ["ADDRESS"], Log())

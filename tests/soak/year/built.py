@@ -4,12 +4,13 @@ Only `deploy` and `apply` read the clone. The model has one idea of what is on d
 checks out whatever is live.
 """
 
+import contextlib
 import subprocess
 from pathlib import Path
-from typing import NamedTuple
+from typing import Iterator, NamedTuple
 
 from project import Project
-from system import read
+from system import read, until
 
 KEEP = 3
 
@@ -26,7 +27,9 @@ class BuiltProject(Project):
         self.served: dict[int, Sources] = {}  # by brood's number, without those that were rolled back
         self.edits: dict[str, tuple[dict[str, int], dict[str, int], bool, str]] = {}  # behind each brood.conf
         (self.root / "log").symlink_to(top / "logs")
-        (self.root / ".gitignore").write_text("log\n.new*\n")
+        self.savers: list[int] = []  # the last workers of `single` that were seen on a live release
+        (self.root / "tally").touch()
+        (self.root / ".gitignore").write_text("log\n.new*\ntally\n")
         self.git("init")
 
     def git(self, *words: str) -> str:
@@ -50,10 +53,34 @@ class BuiltProject(Project):
         return any(read(self.root / name) != read(live / name) for name in ("release", "brood.conf"))
 
     def conf_text(self) -> str:
-        text = f"[releases]\nbuild = mkdir dist && cp release dist\nshared = log/\nkeep = {KEEP}\n"
+        hold = self.top / "notes/hold"
+        text = (f"[releases]\nbuild = while [ -e {hold} ]; do echo held > {hold}ing; sleep 0.1; done\n"
+                f"build = mkdir dist && cp release dist\nshared = log/ tally\nscratch = tally.tmp\nkeep = {KEEP}\n")
         text += super().conf_text()
         self.edits[text] = dict(self.settings), dict(self.workers), self.has_extra, self.jobs_log
         return text
+
+    @contextlib.contextmanager
+    def hold_build(self, is_held: bool) -> Iterator[None]:
+        (self.top / "notes/holding").unlink(missing_ok=True)
+        if is_held:
+            (self.top / "notes/hold").touch()
+        try:
+            yield
+        finally:
+            (self.top / "notes/hold").unlink(missing_ok=True)
+
+    def is_build_held(self) -> bool:
+        return (self.top / "notes/holding").exists()
+
+    def find_lost_save(self, pids: list[int]) -> str | None:
+        """`pids` has the worker of `single`. Whatever it and its predecessors have saved must be in the live release."""
+        self.savers = [*dict.fromkeys(self.savers + pids)][-5:]
+        saved = {str(pid): until(lambda: read(self.top / f"notes/saved-{pid}").strip()) for pid in self.savers}
+        tally = dict(map(str.split, read(self.store / "current/tally").splitlines()))
+        if lost := {pid: count for pid, count in saved.items() if int(tally.get(pid, 0)) < int(count)}:
+            return f"single has saved {lost}, but the live release has {[tally.get(pid) for pid in lost]}"
+        return None
 
     def move_link(self, number: int) -> None:
         self.link = number
@@ -81,18 +108,16 @@ class BuiltProject(Project):
 
     def find_previous(self) -> Sources | None:
         """Returns what a rollback has to deploy."""
-        live = self.served[max(self.served)]
-        return next((sources for number, sources in reversed(self.served.items())
-                     if sources != live and (self.store / f"releases/{number}").exists()), None)
+        return next((sources for number, sources in [*reversed(self.served.items())][1:]
+                     if (self.store / f"releases/{number}").exists()), None)
 
     def find_pruning_fault(self, needed: set[str]) -> str | None:
         """`needed` has the directories that the master or a process uses."""
         kept = {path for path in (self.store / "releases").iterdir()}
-        newest = [*dict.fromkeys(reversed(self.served.values()))][:KEEP]
         has_rolled_back = max(int(path.name) for path in kept) != max(self.served)
         if gone := [directory for directory in needed if not Path(directory).exists()]:
             return f"pruning has deleted {gone}"
-        if not has_rolled_back and newest[1:] and not self.find_previous():
+        if not has_rolled_back and len(self.served) > 1 and not self.find_previous():
             return "pruning has deleted the previous release"
         # The last attempt stays too, and so do releases that still had workers during the last pruning.
         if len(kept) > KEEP + 3 + len(needed):

@@ -58,7 +58,7 @@ class Commands:
                 self.ledger.excuse("exit codes", excuse)
             else:
                 self.ledger.complain("exit", f"`{' '.join(words)}` exited {code}")
-        if is_recorded and code in (0, 1):
+        if is_recorded and (code in (0, 1) or (code, self.project.layout) == (78, "built")):
             new = [e for e in self.project.query("history")["history"] if e["id"] > last]
             wanted = {"command": command, "uid": os.getuid(), "outcome": "failed" if code else "ok"}
             if words == ("deploy",) and not self.project.has_typo:

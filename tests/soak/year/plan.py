@@ -22,6 +22,12 @@ WEIGHTS = {
     "kill keeper": (1, 1), "kill writer": (2, 2), "kill httpd": (1, 1), "kill-master": (4, 8), "ctrl-c": (0, 4),
     "wipe": (1.5, 1), "freeze 3": (0.5, 0.5), "freeze 22": (0.2, 0.2), "reboot hard": (1.5, 1.5),
     "reboot clean": (0.7, 0), "reboot hard late": (0.4, 0), "reboot clean new": (0.3, 0),
+    "during build restart good": (1, 0), "during build restart {broken} {app}": (1, 0),
+    "during build rollback good": (4, 0), "during build shutdown good": (1.5, 0),
+    "during trial restart good {app}": (2, 0), "during trial restart {broken}": (2, 0),
+    "during trial restart {broken} {app}": (3, 0), "during trial reload {broken}": (1, 0),
+    "during trial rollback good": (4, 0), "during trial rollback {broken}": (1, 0),
+    "during trial shutdown good": (4, 0), "during trial shutdown {broken}": (1.5, 0),
 }
 # In the other layouts, the model can follow only a project whose apps all run one release.
 ONLY_WITH_LINK = r"canary|stop|rollback \{|keep|old| new"
@@ -34,7 +40,9 @@ def draw(seed: int, layout: str) -> Iterator[str]:
     kinds = [kind for kind in BROKEN if (layout, kind) != ("in-place", "single-crash")]
 
     def pick(column: int, has_one_master: bool) -> str:
-        steps = [step for step in WEIGHTS if not (has_one_master and re.search("kill-master|upgrade|reboot", step))]
+        steps = [step for step in WEIGHTS if layout == "built" or not step.startswith("during")]
+        if has_one_master:
+            steps = [step for step in steps if not re.search("kill-master|upgrade|reboot|shutdown", step)]
         if layout != "link":
             steps = [s for s in steps if not re.search(ONLY_WITH_LINK, s) and not (column and s.split()[0] in CHANGERS)]
         return dice.choices(steps, [WEIGHTS[step][column] for step in steps])[0].format(

@@ -9,6 +9,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 
 from built import BuiltProject
+from during import During
 from excuses import Excuse
 from faults import Faults
 from model import CHANGERS, Model, Right
@@ -55,12 +56,14 @@ class Walk:
         live, link = str(self.model.status["directory"]), self.project.store / "current"
         if not until(lambda: str(link.resolve()) == live):
             self.ledger.complain("state", f"{live} is live, but `current` leads to {link.resolve()}")
+        if fault := self.project.find_lost_save(pids_of("single", self.model.processes())):
+            self.ledger.complain("state", fault)
         self.project.check_out_live(live)
 
     def act(self, words: list[str], other: list[str]) -> Right:
         self.ledger.totals["Actions"][words[0]] += 1
         try:
-            action = getattr(Faults(self.model, "".join(other[:1])), "do_" + words[0].replace("-", "_"))
+            action = getattr(During(self.model, "".join(other[:1])), "do_" + words[0].replace("-", "_"))
             return action(*words[1:]) or {}
         except Exception:  # such as a member missing from the JSON; the evidence must still be saved
             self.ledger.complain("script", traceback.format_exc())
