@@ -30,7 +30,8 @@ EXTRA_DIST += tests/bench/everyday/__main__.py tests/bench/everyday/client.py te
 EXTRA_DIST += tests/soak/year/__main__.py tests/soak/year/app.py tests/soak/year/commands.py tests/soak/year/excuses.py \
 	tests/soak/year/faults.py tests/soak/year/ledger.py tests/soak/year/logs.py tests/soak/year/model.py \
 	tests/soak/year/oracle.py tests/soak/year/plan.py tests/soak/year/project.py tests/soak/year/system.py \
-	tests/soak/year/built.py tests/soak/year/visitors.py tests/soak/year/walk.py tests/soak/year/web.cjs
+	tests/soak/year/built.py tests/soak/year/during.py \
+	tests/soak/year/visitors.py tests/soak/year/walk.py tests/soak/year/web.cjs
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
