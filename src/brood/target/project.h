@@ -86,11 +86,11 @@ bool project_has_current_link(const char *file);
  * run from that file. If it runs another release, sets t->release_file and t->release_directory.
  * Returns 1 if there is one, 0 if there is none, or -1 with f. */
 int project_find_master(const struct cli *cli, struct target *t, struct failure *f);
-/* Fills name with the instance name for t->file, whose content is conf. A brood.conf is called
- * "brood", or after its directory if another project has that name. */
-void project_name(
-    const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE]);
-/* The same as for a brood.conf, whatever the file is called. */
+/* Fills name with the instance that t->file, whose content is conf, has to start as. Unless the user names one, that
+ * is the project's running or saved instance. Returns 0, or -1 with f if it has several. */
+int project_name(const struct cli *cli, const struct target *t, const struct conf *conf,
+    char name[NAMING_SIZE], struct failure *f);
+/* Fills name with "brood", or with the name of the file's directory if another project has that one. */
 void project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE]);
 
 /* Returns true if s, which may be NULL, has PROJECT_DEFAULT_NAME. In a message, that name would seem to mean
