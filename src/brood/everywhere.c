@@ -56,6 +56,19 @@ has_app_called_all(const struct instance_list *l)
 	return false;
 }
 
+/* With built releases, a restart or a reload may have to wait for a deploy. */
+static int
+run_action(const struct cli *cli, const struct action *action, struct target *t)
+{
+	int code;
+
+	if (!action->each_app && cli->verb->divert && cli->verb->divert(cli, t, &code))
+		return code;
+	if (!t->instance.client)
+		return cli_fail(cli, CLI_NO_MASTER, "the master has exited");
+	return action->run(cli, t);
+}
+
 /* results: NULL without --json; else it takes the exit code and the document of the action. */
 static int
 run_one(const struct cli *cli, const struct action *action, struct target *t, json_t *results)
@@ -64,9 +77,9 @@ run_one(const struct cli *cli, const struct action *action, struct target *t, js
 	int code;
 
 	if (!results)
-		return action->run(cli, t);
+		return run_action(cli, action, t);
 	outer = cli_hold_documents();
-	code = action->run(cli, t);
+	code = run_action(cli, action, t);
 	documents = cli_release_documents(outer);
 	(void)json_array_append_new(
 	    results, json_pack("{s:o, s:o*, s:i, s:O*}", "name", json_shown(t->instance.name),

@@ -18,7 +18,9 @@ struct settler {
 /* Takes the lock, waits until the master is idle, repairs what an earlier command has left, and starts the child.
  * Returns 0, after which settle_end() must be called, or -1 with f. */
 int settle_begin(struct built *b, struct settler *ret, struct failure *f);
-/* Records the outcome and moves `current`, unless the master is still busy. Returns 0, or -1 with f. */
+/* Records the outcome and moves `current`, unless the trial is still under way. Returns 0, or -1 with f. */
 int settle_end(struct built *b, struct settler *s, struct failure *f);
+/* Takes the lock, and does the same, for a command that has deployed nothing. */
+int settle_now(struct built *b, struct failure *f);
 
 #endif

@@ -665,6 +665,31 @@ look_up_name(const struct cli *cli, struct target *t, struct failure *f)
 	return t->file ? project_enter(t->file, f) : 0;
 }
 
+/* Looks up as much as the verb needs. Returns 0, or -1 with f. */
+static int
+meet_need(const struct cli *cli, struct target *t, struct failure *f)
+{
+	switch (cli->verb->need) {
+	case NEED_NOTHING:
+	case NEED_PROJECT:
+		break;
+	case NEED_OWNER:
+		return t->kind == RESOLVED_NEW ? target_connect(cli, t, f) : 0;
+	case NEED_LOOKUP:
+		return look_up_name(cli, t, f);
+	case NEED_MASTER_UNLESS_STOPPED:
+		look_up(cli, t, true);
+		mention_project(cli, t);
+		if (t->kind == RESOLVED_STOPPED ||
+		    (target_is_down(t) && !t->hidden.exit_code))
+			break;
+		return target_connect(cli, t, f);
+	case NEED_MASTER:
+		return target_connect(cli, t, f);
+	}
+	return 0;
+}
+
 int
 target_resolve(const struct cli *cli, const json_t *named, struct target *ret, struct failure *f)
 {
@@ -675,25 +700,20 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 		return -1;
 	if (ret->words.failed || ret->strings.failed)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
-	switch (cli->all ? NEED_NOTHING : cli->verb->need) {
-	case NEED_NOTHING:
-	case NEED_PROJECT:
-		break;
-	case NEED_OWNER:
-		return ret->kind == RESOLVED_NEW ? target_connect(cli, ret, f) : 0;
-	case NEED_LOOKUP:
-		return look_up_name(cli, ret, f);
-	case NEED_MASTER_UNLESS_STOPPED:
-		look_up(cli, ret, true);
-		mention_project(cli, ret);
-		if (ret->kind == RESOLVED_STOPPED ||
-		    (target_is_down(ret) && !ret->hidden.exit_code))
-			break;
-		return target_connect(cli, ret, f);
-	case NEED_MASTER:
-		return target_connect(cli, ret, f);
-	}
-	return 0;
+	return cli->all ? 0 : meet_need(cli, ret, f);
+}
+
+int
+target_renew(const struct cli *cli, struct target *t, struct failure *f)
+{
+	if (t->instance.client && !t->instance_name)
+		t->instance_name = target_keep(t, t->instance.name);
+	instance_done(&t->instance);
+	saved_done(&t->saved);
+	t->saved = (struct saved){0};
+	if (t->kind != RESOLVED_NEW)
+		t->kind = RESOLVED_NOTHING;
+	return meet_need(cli, t, f);
 }
 
 int

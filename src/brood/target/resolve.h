@@ -57,6 +57,9 @@ json_t *target_list_names(const struct cli *cli, struct failure *f);
  * there is none. Returns 0, or -1 with f. Call target_done() in either case. */
 int target_resolve(
     const struct cli *cli, const json_t *named, struct target *ret, struct failure *f);
+/* Looks up the target's master again, since it may have been replaced or shut down during a wait. Returns 0, or -1
+ * with f. */
+int target_renew(const struct cli *cli, struct target *t, struct failure *f);
 /* Runs the verb for a target that is resolved. Returns the exit code. */
 int target_handle(const struct cli *cli, struct target *t);
 /* Resolves `len` of the names from `first` on, and runs the handler once, with its own --timeout. Returns the

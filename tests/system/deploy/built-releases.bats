@@ -99,6 +99,17 @@ gate() {
 	runs amber
 }
 
+@test "a failed rebuild of the live commit leaves a rollback nothing to undo" {
+	project '[releases]' "build = test ! -e $T/offline"
+	deploy_version amber
+	brood deploy
+	touch "$T/offline"
+	run -1 brood deploy
+	run -1 brood rollback
+	[[ $output == *"nothing to undo"* ]]
+	current_is 2
+}
+
 @test "a dry run shows a new number of workers, although the build has yet to make the program" {
 	project '[releases]' 'build = cp serve built'
 	sed -i 's|sh serve|./built|' brood.conf

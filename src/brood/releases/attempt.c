@@ -1,0 +1,67 @@
+/*
+ * attempt: sends `not_deployed`. A parameter of `deploy` would not do, because a master that does not know it would
+ * carry out the deploy.
+ */
+#include "brood/releases/attempt.h"
+
+#include <string.h>
+
+#include "brood/cli/cli.h"
+#include "brood/releases/built.h"
+#include "brood/releases/git.h"
+#include "lib/proto/printable.h"
+#include "lib/util/clock.h"
+
+constexpr uint64_t ANSWER_US = 10'000'000; /* the command's own --timeout may be what has expired */
+
+/* Returns the release that the holder of the lock has begun, or NULL. */
+static const struct catalog_entry *
+find_begun(const struct built *b)
+{
+	const struct catalog_entry *last = catalog_last(&b->store.catalog);
+
+	if (b->store.lock_fd < 0 || !last)
+		return nullptr;
+	return last->state == CATALOG_BUILDING || last->state == CATALOG_DEPLOYING ? last : nullptr;
+}
+
+static void
+send_cause(const struct built *b, const char *cause, bool in_build)
+{
+	const struct catalog_entry *begun = find_begun(b);
+	struct catalog_entry entry = begun ? *begun : (struct catalog_entry){0};
+	const struct store_path path = store_release_path(&b->store, entry.number);
+	struct failure ignored = {0};
+	json_t *params;
+
+	if (!begun)
+		(void)git_describe(b->store.clone, &entry, &ignored);
+	params = json_pack("{s:o, s:o, s:s*, s:b}", "cause", json_shown(cause), "release",
+	    json_shown(begun ? path.text : b->store.clone), "commit",
+	    *entry.commit ? entry.commit : nullptr, "in_build", in_build);
+	(void)built_call_until(b, "not_deployed", params, clock_now_us() + ANSWER_US, &ignored);
+	failure_done(&ignored);
+}
+
+void
+attempt_report(const struct built *b, const struct failure *f)
+{
+	const char *text = str_text(&f->text);
+	struct str cause = {0};
+
+	/* An error of the file may quote a password that is on the wrong line. */
+	if (f->exit_code == CLI_CONFIG)
+		text = "the configuration was refused; `brood deploy --dry-run` shows why";
+	str_add_n(&cause, text, strcspn(text, "\n"));
+	send_cause(b, str_text(&cause), b->has_build_failed);
+	str_free(&cause);
+}
+
+void
+attempt_report_abandoned(const struct built *b)
+{
+	const struct catalog_entry *begun = find_begun(b);
+
+	if (begun && begun->state == CATALOG_BUILDING)
+		send_cause(b, "the build was interrupted", true);
+}
