@@ -14,6 +14,7 @@ short_system_tests = \
 	tests/system/switching/pm2.bats \
 	tests/system/scenarios/smoke.bats \
 	tests/system/deploy/built-releases.bats \
+	tests/system/deploy/live-release.bats \
 	tests/system/deploy/deploy-output.bats \
 	tests/system/deploy/summaries.bats \
 	tests/system/master/control.bats \

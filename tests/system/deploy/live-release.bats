@@ -1,0 +1,233 @@
+# live-release: with [releases], commands that arrive during a build or a trial agree on which release is live.
+
+load ../../lib/common
+
+setup() {
+	common_setup
+	need git jq
+	export NO_COLOR=1 GIT_CONFIG_NOSYSTEM=1
+	export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test@example.com
+	export GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test@example.com
+	STORE=$T/shop.brood
+	git init -q shop
+	cd shop || return 1
+	printf '%s\n' '[releases]' 'build = sh step build' '[app:web]' 'command = sh serve' 'workers = 1' \
+		"listen = 127.0.0.1:$PORT" 'min_uptime = 1ms' 'stall_after = 10s' 'ready_timeout = 1h' \
+		'release = sh step migration' > brood.conf
+}
+
+teardown() {
+	touch "$T/go"
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# version NAME [STEP [CODE]]: commits a version whose build or migration waits for the file `go`, and exits with CODE
+version() {
+	echo "VERSION=$1 exec badworker" > serve
+	cat > step <<- END
+		[ "\$1" = "${2:-}" ] || exit 0
+		touch $T/in-$1
+		until [ -e $T/go ]; do sleep 0.05; done
+		exit ${3:-0}
+	END
+	git add -A
+	git commit -qm "$1"
+}
+
+# in_background NAME WORD...: runs a command, whose output goes to $T/NAME.out and whose exit code to $T/NAME.code
+in_background() {
+	# shellcheck disable=SC2016 # the inner shell expands these
+	spawn sh -c 'brood "$@" > "$0.out" 2>&1; echo $? > "$0.code"' "$T/$1" "${@:2}"
+}
+
+exits_with() {
+	retry_until 30 test -s "$T/$1.code"
+	cat "$T/$1.out"
+	[ "$(cat "$T/$1.code")" = "$2" ]
+}
+
+# begin_deploy NAME STEP [CODE]: returns once the deploy of that version is waiting in the step
+begin_deploy() {
+	rm -f "$T/go"
+	version "$@"
+	in_background "$1" deploy
+	retry_until 20 test -e "$T/in-$1"
+}
+
+runs() {
+	grep -qzx "VERSION=$1" "/proc/$(brood pid web)/environ" 2> /dev/null
+}
+
+releases_are() {
+	[ "$(brood releases --json | jq -r '[.releases[] | "\(.release) \(.state)"] | join(", ")')" = "$1" ]
+}
+
+current_is() {
+	[ "$(readlink "$STORE/current")" = "releases/$1" ]
+}
+
+history_holds() {
+	brood history --json | json_holds ".history | $1"
+}
+
+@test "commands and SIGHUP wait for a trial, and then act on the release that is live" {
+	local command
+
+	version amber
+	brood deploy
+	begin_deploy birch migration 1
+	brood status --json |
+		json_holds ".live_directory == \"$STORE/releases/1\" and .trial_directory == \"$STORE/releases/2\""
+	in_background one restart web
+	in_background all restart all
+	for command in one all; do
+		retry_until 20 grep -qs 'waiting for the running deploy' "$T/$command.out"
+	done
+	# A migration that waited for its own deploy would never end.
+	run -75 env -C "$STORE/releases/2" brood restart web
+	[[ $output == *"releases/2 is still being deployed"* ]]
+	touch "$T/go"
+	exits_with birch 1
+	exits_with one 0
+	exits_with all 0
+	runs amber
+	brood status --json | json_holds 'has("trial_directory") | not'
+
+	begin_deploy cedar migration
+	kill -HUP "$(brood pid)"
+	in_background apply apply
+	retry_until 20 grep -qs 'waiting for the running deploy' "$T/apply.out"
+	history_holds 'last | .command == "deploy"'
+	touch "$T/go"
+	exits_with cedar 0
+	current_is 3
+	exits_with apply 0
+	retry_until 20 history_holds "any(.signal == \"HUP\" and .outcome == \"ok\" and .release == \"$STORE/releases/3\")"
+	retry_until 20 releases_are "1 served, 3 live"
+}
+
+@test "a shutdown during a trial leaves the accepted release live" {
+	echo 'stop_timeout = 1h' >> brood.conf
+	version amber
+	# This worker keeps the master stopping.
+	echo "trap 'until [ -e $T/stop ]; do sleep 0.05; done; exit' TERM; VERSION=amber badworker & wait" > serve
+	brood deploy
+	echo 'probation = 1h' >> brood.conf
+	version birch
+	in_background birch deploy
+	retry_until 20 runs birch
+	brood shutdown --no-wait
+	exits_with birch 1
+	brood status --json | json_holds '.state == "stopping" and (has("live_directory") | not)'
+	current_is 1
+	in_background start start
+	retry_until 20 grep -qs 'waiting for the master to stop' "$T/start.out"
+	touch "$T/stop"
+	exits_with start 0
+	retry_until 20 releases_are "1 live, 2 refused"
+	current_is 1
+}
+
+@test "a rollback cancels a build or a trial, unless it has nowhere to go" {
+	version amber
+	brood deploy
+	version birch
+	brood deploy
+	begin_deploy cedar build
+	run -1 brood rollback --to 99
+	releases_are "1 served, 2 live, 3 building"
+	run -0 brood rollback
+	[[ $output == *"canceling the build of release 3"* ]]
+	runs amber
+	exits_with cedar 1
+	grep -q 'a rollback has canceled the build' "$T/cedar.out"
+	run -1 brood rollback
+
+	begin_deploy dune migration
+	run -0 brood rollback --to 2
+	exits_with dune 1
+	runs birch
+	current_is 2
+}
+
+@test "a deploy that is queued lets a rollback go first, and then proceeds" {
+	version amber
+	brood deploy
+	version birch
+	brood deploy
+	begin_deploy cedar build
+	version dune
+	in_background dune deploy
+	retry_until 20 grep -qs 'waiting for another deploy' "$T/dune.out"
+	brood rollback
+	exits_with dune 0
+	history_holds '.[-3:] | map("\(.command) \(.outcome)") == ["deploy failed", "rollback ok", "deploy ok"]'
+	runs dune
+}
+
+@test "each failed attempt reaches the history, the metrics, why and a hook, without quoting the file" {
+	printf '%s\n' '[hook:page]' 'on = rollout-failed' "command = sh -c 'cat >> $T/pages'" >> brood.conf
+	version amber
+	brood deploy
+	version birch build 3
+	touch "$T/go"
+	run -1 brood deploy
+	history_holds "last | .outcome == \"failed\" and .failure.kind == \"build\" and
+		.cause == \"the build exited with code 3\" and .commit == \"$(git rev-parse HEAD)\" and
+		.release == \"$STORE/releases/2\""
+	brood metrics | grep -qxF 'brood_deploys_total{result="failed"} 1'
+	brood why web | grep -q 'the build exited with code 3'
+	retry_until 20 grep -qs 'the build exited with code 3' "$T/pages"
+
+	sed -i '/^workers/a max_memory = hunter2' brood.conf
+	run -78 brood deploy
+	[[ $output == *hunter2* ]]
+	history_holds 'length == 3 and last.failure.kind == "refused" and (tostring | contains("hunter2") | not)'
+	git checkout -q brood.conf
+
+	rm "$T/go"
+	version cedar build
+	spawn brood deploy
+	retry_until 20 test -e "$T/in-cedar"
+	kill -HUP "$SPAWNED"
+	retry_until 20 history_holds 'length == 4 and last.cause == "the build was interrupted"'
+
+	begin_deploy dune migration
+	echo 'wrong = 1' >> brood.conf
+	run -78 brood deploy
+	brood status --json | json_holds '.last_deploy.outcome == "running"'
+}
+
+@test "a project keeps the name that -i gave it, and asks which one if it has two" {
+	version amber
+	brood deploy -i production
+	run -1 brood start
+	brood shutdown
+	version birch
+	brood deploy
+	brood status --json | json_holds '.name == "production"'
+	brood shutdown
+
+	mkdir "$T/plain"
+	cd "$T/plain"
+	printf '%s\n' '[app:job]' 'command = badworker' 'workers = 1' "listen = 127.0.0.1:$PORT" \
+		'min_uptime = 1ms' > brood.conf
+	brood start -i blue
+	brood shutdown
+	brood start
+	brood status --json | json_holds '.name == "blue"'
+	brood shutdown
+	brood start -i green
+	brood shutdown -i green
+	run -64 brood start
+	[[ $output == *"choose one with -i NAME"* ]]
+}
+
+@test "deploying several apps at once stays in the live release" {
+	printf '%s\n' '[app:job]' 'command = sleep 600' 'listen = none' 'ready = spawn' 'min_uptime = 1ms' >> brood.conf
+	version amber
+	brood deploy
+	brood deploy web job
+	brood status --json | json_holds "all(.apps[]; .release == \"$STORE/releases/1\")"
+}
