@@ -15,6 +15,7 @@ short_system_tests = \
 	tests/system/scenarios/smoke.bats \
 	tests/system/deploy/built-releases.bats \
 	tests/system/deploy/live-release.bats \
+	tests/system/deploy/built-assets.bats \
 	tests/system/deploy/deploy-output.bats \
 	tests/system/deploy/summaries.bats \
 	tests/system/master/control.bats \
@@ -152,6 +153,7 @@ long_plain_system_tests = \
 	tests/system/node/accept-order.bats \
 	tests/system/libbrood/hello.bats \
 	tests/system/sockets/own-port-keys.bats \
+	tests/system/deploy/built-behind-nginx.bats \
 	tests/system/monitoring/page.bats \
 	tests/system/monitoring/page-live.bats \
 	tests/system/workers/schedule.bats \
@@ -210,6 +212,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/tools/package.json \
 	tests/system/vite/package-lock.json \
 	tests/system/vite/package.json \
+	tests/system/vite/site \
 	tests/system/import \
 	tests/system/saved \
 	tests/system/stopping \

@@ -86,6 +86,7 @@ static const struct verb {
     {"snapshot", CTL_ROLE_ADMIN, "{\"app\":\"web\",\"pid\":1001,\"process\":7}", CTL_SNAPSHOT},
     {"retire", CTL_ROLE_ADMIN, "{}", CTL_RETIRE},
     {"reload", CTL_ROLE_OPERATOR, "{}", CTL_RELOAD},
+    {"refresh", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_RELOAD},
     {"apply", CTL_ROLE_OPERATOR, "{\"dry_run\":true}", CTL_APPLY},
     {"deploy", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_APPLY},
     {"not_deployed", CTL_ROLE_OPERATOR, "{\"cause\":\"exit 3\",\"release\":\"/srv\"}", CTL_NOT_DEPLOYED},

@@ -1,59 +1,7 @@
 # built-releases: with [releases], `brood deploy` builds each release beside the clone, and loses no data.
 
 load ../../lib/common
-
-setup() {
-	common_setup
-	need git jq
-	export NO_COLOR=1 GIT_CONFIG_NOSYSTEM=1
-	export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test@example.com
-	export GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test@example.com
-	STORE=$T/shop.brood
-	git init -q shop
-	cd shop || return 1
-}
-
-teardown() {
-	touch "$T/go"
-	brood shutdown --all > /dev/null 2>&1 || true
-	common_teardown
-}
-
-# project [LINE...]: writes brood.conf with these lines before the app, and $KEYS in it
-project() {
-	printf '%s\n' "$@" '[app:web]' 'command = sh serve' 'workers = 1' "listen = 127.0.0.1:$PORT" \
-		'min_uptime = 1ms' 'stall_after = 10s' 'ready_timeout = 1h' "${KEYS:-}" > brood.conf
-}
-
-# version NAME [SHELL]: commits a version whose workers run SHELL first
-version() {
-	printf '%s\nVERSION=%s exec badworker\n' "${2:-}" "$1" > serve
-	git add -A
-	git commit -qm "$1"
-}
-
-deploy_version() {
-	version "$@"
-	brood deploy
-}
-
-runs() {
-	grep -qzx "VERSION=$1" "/proc/$(brood pid web)/environ" 2> /dev/null
-}
-
-# Checks "NUMBER STATE" of each release, separated by commas.
-releases_are() {
-	[ "$(brood releases --json | jq -r '[.releases[] | "\(.release) \(.state)"] | join(", ")')" = "$1" ]
-}
-
-current_is() {
-	[ "$(readlink "$STORE/current")" = "releases/$1" ]
-}
-
-# Prints a command that waits until the file `go` exists, provided that the file `slow-NAME` does.
-gate() {
-	echo "sh -c 'if [ -e $T/slow-$1 ]; then touch $T/in-$1; until [ -e $T/go ]; do sleep 0.05; done; fi'"
-}
+load ../../lib/built
 
 @test "a release has the tracked files as they are on disk, its build's output, and links to what is shared" {
 	local odd=$'lib/caf\xe9 "x"\n.txt'
@@ -442,7 +390,7 @@ gate() {
 	[[ $output == *"needs git"* ]]
 	run -1 brood deploy
 	[[ $output == *"the build removed the link to the shared data/"* ]]
-	sed -i 's/"version": 1/"version": 2/' "$STORE/releases.json"
+	sed -i 's/"version": 2/"version": 3/' "$STORE/releases.json"
 	run -78 brood deploy
 	[[ $output == *"written by a later version"* ]]
 	rm -r "$STORE" .git
