@@ -26,7 +26,7 @@ const char *manifest_path_of(const char *record);
 int manifest_parse(const char *text, size_t len, struct manifest *ret);
 void manifest_done(struct manifest *m);
 
-/* Returns true if the file is as the build left it. */
+/* Returns true if the file is as the build left it, even if its time has been cut to whole seconds. */
 bool manifest_has(const struct manifest *m, const char *path, const struct stat *st);
 /* Returns the length of the part of path that the user should share: the topmost directory in which the build left
  * nothing but files like .gitkeep, with its slash, or else all of it. */

@@ -4,6 +4,7 @@
 #include "lib/util/words.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/util/array.h"
@@ -130,4 +131,28 @@ path_base(const char *path)
 	const char *slash = strrchr(path, '/');
 
 	return slash ? slash + 1 : path;
+}
+
+static int
+compare_words(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+void
+words_sort_unique(struct words *w)
+{
+	size_t len = 1;
+
+	if (w->len == 0)
+		return;
+	qsort((void *)w->items, w->len, sizeof(*w->items), compare_words);
+	for (size_t i = 1; i < w->len; i++) {
+		if (strcmp(w->items[i], w->items[len - 1]) == 0)
+			mem_free(w->items[i]);
+		else
+			w->items[len++] = w->items[i];
+	}
+	w->items[len] = NULL;
+	w->len = len;
 }

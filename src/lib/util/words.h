@@ -21,6 +21,8 @@ void words_add_n(struct words *w, const char *word, size_t len);
 void words_insert(struct words *w, size_t at, const char *word);
 /* Those of `from` from the i-th on. */
 void words_add_from(struct words *w, const struct words *from, size_t i);
+/* Sorts by bytes, and drops repeated words. */
+void words_sort_unique(struct words *w);
 
 /* Compares two NULL-terminated lists, either of which may be NULL. */
 bool words_are_equal(char *const *a, char *const *b);

@@ -1,0 +1,197 @@
+/*
+ * relink: decides which paths each release should share. shared.c makes the links.
+ */
+#include "brood/releases/relink.h"
+
+#include "brood/cli/cli.h"
+#include "brood/releases/built.h"
+#include "brood/releases/datacheck.h"
+#include "brood/releases/filekind.h"
+#include "brood/releases/savedfile.h"
+#include "brood/releases/shared.h"
+#include "brood/releases/tree.h"
+#include "lib/client/member.h"
+#include "lib/client/rpcclient.h"
+#include "lib/conf/conf.h"
+
+bool
+relink_is_in_use(const struct built *b, unsigned release)
+{
+	const json_t *apps = json_object_get(b->status, "apps");
+
+	for (size_t i = 0; i < json_array_size(apps); i++)
+		if (store_release_of(&b->store, text_of(json_array_get(apps, i), "release")) ==
+		    release)
+			return true;
+	return false;
+}
+
+/* Adds the shared paths of conf, which may be NULL. */
+static void
+add_listed(const struct conf *conf, bool only_sources, struct words *out)
+{
+	for (size_t i = 0; conf && i < conf->releases.shared.len; i++)
+		if (!only_sources || filekind_is_source(conf->releases.shared.items[i]))
+			words_add(out, conf->releases.shared.items[i]);
+}
+
+/* A stale hard link looks like any other file, so ask the releases whose rollbacks may have passed one on. */
+static void
+add_live_sources(const struct built *b, struct words *out)
+{
+	add_listed(b->live_conf, true, out);
+	for (size_t i = 0; i < b->store.catalog.len; i++) {
+		const struct catalog_entry *e = &b->store.catalog.entries[i];
+
+		if (e->number > b->live && e->state == CATALOG_ROLLED_BACK) {
+			struct conf *conf = built_load_release(b, e->number);
+
+			add_listed(conf, true, out);
+			conf_unref(conf);
+		}
+	}
+}
+
+/* An app may have replaced a link, so the links alone are not enough. */
+int
+relink_list_live(const struct built *b, struct words *out, struct failure *f)
+{
+	if (shared_list_links(&b->store, b->live, out, f) < 0)
+		return -1;
+	add_listed(b->live_conf, false, out);
+	add_live_sources(b, out);
+	words_sort_unique(out);
+	return out->failed ? failure_set(f, CLI_SYSTEM, "out of memory") : 0;
+}
+
+/* Links one path, unless an app has written something in its place. */
+static int
+link_unless_written(const struct store *s, char *path, unsigned release, struct failure *f)
+{
+	const struct conf_releases one = {.shared = {.items = (char *[]){path, NULL}, .len = 1}};
+	struct failure written = {0};
+	int r = 0;
+
+	if (shared_find_unlinked(s, &one, release) &&
+	    datacheck_link_places(s, &one, release, &written) == 0)
+		r = shared_link(s, &one, release, f);
+	failure_done(&written);
+	return r;
+}
+
+int
+relink_live(const struct built *b, struct failure *f)
+{
+	struct words paths = {0};
+	int r = 0;
+
+	if (b->live != 0)
+		add_live_sources(b, &paths);
+	for (size_t i = 0; r == 0 && i < paths.len; i++)
+		r = link_unless_written(&b->store, paths.items[i], b->live, f);
+	words_free(&paths);
+	return r;
+}
+
+/* What is already at such a path stays, because an app may have it open. */
+static void
+add_missing_links(const struct built *b, unsigned release)
+{
+	const struct words *shared = &b->conf->releases.shared;
+
+	for (size_t i = 0; i < shared->len; i++) {
+		struct failure ignored = {0};
+
+		/* The release has done without it so far, so a failure need not stop the deploy. */
+		if (!tree_has(store_release_path(&b->store, release).text, shared->items[i]))
+			(void)link_unless_written(&b->store, shared->items[i], release, &ignored);
+		failure_done(&ignored);
+	}
+}
+
+int
+relink_for_deploy(const struct built *b, struct failure *f)
+{
+	const struct catalog *c = &b->store.catalog;
+
+	for (size_t i = 0; i < c->len; i++)
+		if (relink_is_in_use(b, c->entries[i].number))
+			add_missing_links(b, c->entries[i].number);
+	return relink_live(b, f);
+}
+
+static struct saver
+saver_of(unsigned release, const struct conf *conf)
+{
+	return (struct saver){release, conf ? &conf->releases : NULL};
+}
+
+static int
+pass_on_links(const struct built *b, unsigned to, const struct conf *own, struct failure *f)
+{
+	struct conf_releases today = {0};
+	struct words paths = {0};
+	int r = relink_list_live(b, &paths, f);
+
+	add_listed(own, true, &paths);
+	/* A file that could not be moved to the clone may still be in the target. */
+	for (size_t i = 0; i < paths.len; i++)
+		if (!savedfile_leads_through(&b->store, b->live, paths.items[i], to))
+			words_add(&today.shared, paths.items[i]);
+	if (b->live_conf)
+		today.scratch = b->live_conf->releases.scratch;
+	if (r == 0 && shared_find_unlinked(&b->store, &today, to) &&
+	    (datacheck_link_places(&b->store, &today, to, f) < 0 ||
+	        shared_link(&b->store, &today, to, f) < 0))
+		r = -1;
+	words_free(&today.shared);
+	words_free(&paths);
+	return r;
+}
+
+int
+relink_for_rollback(const struct built *b, unsigned to, struct failure *f)
+{
+	struct conf *own = built_load_release(b, to);
+	int r;
+
+	savedfile_set_aside(&b->store, saver_of(b->live, b->live_conf), saver_of(to, own));
+	r = pass_on_links(b, to, own, f);
+	conf_unref(own);
+	return r;
+}
+
+int
+relink_begin_switch(const struct built *b, unsigned to, struct failure *f)
+{
+	struct conf *own = built_load_release(b, to);
+	int r = savedfile_follow(&b->store, saver_of(b->live, b->live_conf), saver_of(to, own), f);
+
+	conf_unref(own);
+	return r;
+}
+
+void
+relink_end_switch(const struct built *b, unsigned replaced)
+{
+	struct conf *conf = built_load_release(b, replaced);
+	struct failure f = {0};
+
+	if (savedfile_settle(
+	        &b->store, saver_of(b->live, b->live_conf), saver_of(replaced, conf), &f) < 0)
+		cli_hint(b->cli, "warning: %s; it stays there, and the next deploy tries again",
+		    str_text(&f.text));
+	failure_done(&f);
+	conf_unref(conf);
+}
+
+bool
+relink_needs_release(const struct built *b, unsigned release)
+{
+	const struct words *shared = b->live_conf ? &b->live_conf->releases.shared : NULL;
+
+	for (size_t i = 0; shared && i < shared->len; i++)
+		if (savedfile_leads_through(&b->store, b->live, shared->items[i], release))
+			return true;
+	return false;
+}
