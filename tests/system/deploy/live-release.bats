@@ -1,38 +1,22 @@
 # live-release: with [releases], commands that arrive during a build or a trial agree on which release is live.
 
 load ../../lib/common
+load ../../lib/built
 
 setup() {
-	common_setup
-	need git jq
-	export NO_COLOR=1 GIT_CONFIG_NOSYSTEM=1
-	export GIT_AUTHOR_NAME=test GIT_AUTHOR_EMAIL=test@example.com
-	export GIT_COMMITTER_NAME=test GIT_COMMITTER_EMAIL=test@example.com
-	STORE=$T/shop.brood
-	git init -q shop
-	cd shop || return 1
-	printf '%s\n' '[releases]' 'build = sh step build' '[app:web]' 'command = sh serve' 'workers = 1' \
-		"listen = 127.0.0.1:$PORT" 'min_uptime = 1ms' 'stall_after = 10s' 'ready_timeout = 1h' \
-		'release = sh step migration' > brood.conf
+	built_setup
+	KEYS='release = sh step migration' project '[releases]' 'build = sh step build'
 }
 
-teardown() {
-	touch "$T/go"
-	brood shutdown --all > /dev/null 2>&1 || true
-	common_teardown
-}
-
-# version NAME [STEP [CODE]]: commits a version whose build or migration waits for the file `go`, and exits with CODE
-version() {
-	echo "VERSION=$1 exec badworker" > serve
+# commit_steps NAME [STEP [CODE]]: commits a version whose build or migration waits for the file `go`, and exits with CODE
+commit_steps() {
 	cat > step <<- END
 		[ "\$1" = "${2:-}" ] || exit 0
 		touch $T/in-$1
 		until [ -e $T/go ]; do sleep 0.05; done
 		exit ${3:-0}
 	END
-	git add -A
-	git commit -qm "$1"
+	version "$1"
 }
 
 # in_background NAME WORD...: runs a command, whose output goes to $T/NAME.out and whose exit code to $T/NAME.code
@@ -50,21 +34,9 @@ exits_with() {
 # begin_deploy NAME STEP [CODE]: returns once the deploy of that version is waiting in the step
 begin_deploy() {
 	rm -f "$T/go"
-	version "$@"
+	commit_steps "$@"
 	in_background "$1" deploy
 	retry_until 20 test -e "$T/in-$1"
-}
-
-runs() {
-	grep -qzx "VERSION=$1" "/proc/$(brood pid web)/environ" 2> /dev/null
-}
-
-releases_are() {
-	[ "$(brood releases --json | jq -r '[.releases[] | "\(.release) \(.state)"] | join(", ")')" = "$1" ]
-}
-
-current_is() {
-	[ "$(readlink "$STORE/current")" = "releases/$1" ]
 }
 
 history_holds() {
@@ -74,7 +46,7 @@ history_holds() {
 @test "commands and SIGHUP wait for a trial, and then act on the release that is live" {
 	local command
 
-	version amber
+	commit_steps amber
 	brood deploy
 	begin_deploy birch migration 1
 	brood status --json |
@@ -109,12 +81,12 @@ history_holds() {
 
 @test "a shutdown during a trial leaves the accepted release live" {
 	echo 'stop_timeout = 1h' >> brood.conf
-	version amber
+	commit_steps amber
 	# This worker keeps the master stopping.
 	echo "trap 'until [ -e $T/stop ]; do sleep 0.05; done; exit' TERM; VERSION=amber badworker & wait" > serve
 	brood deploy
 	echo 'probation = 1h' >> brood.conf
-	version birch
+	commit_steps birch
 	in_background birch deploy
 	retry_until 20 runs birch
 	brood shutdown --no-wait
@@ -130,9 +102,9 @@ history_holds() {
 }
 
 @test "a rollback cancels a build or a trial, unless it has nowhere to go" {
-	version amber
+	commit_steps amber
 	brood deploy
-	version birch
+	commit_steps birch
 	brood deploy
 	begin_deploy cedar build
 	run -1 brood rollback --to 99
@@ -152,12 +124,12 @@ history_holds() {
 }
 
 @test "a deploy that is queued lets a rollback go first, and then proceeds" {
-	version amber
+	commit_steps amber
 	brood deploy
-	version birch
+	commit_steps birch
 	brood deploy
 	begin_deploy cedar build
-	version dune
+	commit_steps dune
 	in_background dune deploy
 	retry_until 20 grep -qs 'waiting for another deploy' "$T/dune.out"
 	brood rollback
@@ -168,9 +140,9 @@ history_holds() {
 
 @test "each failed attempt reaches the history, the metrics, why and a hook, without quoting the file" {
 	printf '%s\n' '[hook:page]' 'on = rollout-failed' "command = sh -c 'cat >> $T/pages'" >> brood.conf
-	version amber
+	commit_steps amber
 	brood deploy
-	version birch build 3
+	commit_steps birch build 3
 	touch "$T/go"
 	run -1 brood deploy
 	history_holds "last | .outcome == \"failed\" and .failure.kind == \"build\" and
@@ -187,7 +159,7 @@ history_holds() {
 	git checkout -q brood.conf
 
 	rm "$T/go"
-	version cedar build
+	commit_steps cedar build
 	spawn brood deploy
 	retry_until 20 test -e "$T/in-cedar"
 	kill -HUP "$SPAWNED"
@@ -200,11 +172,12 @@ history_holds() {
 }
 
 @test "a project keeps the name that -i gave it, and asks which one if it has two" {
-	version amber
+	commit_steps amber
 	brood deploy -i production
-	run -1 brood start
+	run -73 brood start
+	[[ $output == *production*"already running"* ]]
 	brood shutdown
-	version birch
+	commit_steps birch
 	brood deploy
 	brood status --json | json_holds '.name == "production"'
 	brood shutdown
@@ -225,8 +198,8 @@ history_holds() {
 }
 
 @test "deploying several apps at once stays in the live release" {
-	printf '%s\n' '[app:job]' 'command = sleep 600' 'listen = none' 'ready = spawn' 'min_uptime = 1ms' >> brood.conf
-	version amber
+	printf '%s\n' '[app:job]' 'command = sleep 600' 'listen = none' 'ready = delay:1ms' 'min_uptime = 1ms' >> brood.conf
+	commit_steps amber
 	brood deploy
 	brood deploy web job
 	brood status --json | json_holds "all(.apps[]; .release == \"$STORE/releases/1\")"
