@@ -111,6 +111,7 @@ complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -l hold 
 complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -l verbose -s v -d 'show more detail'
 complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -l only -x -d 'PM2 or supervisord file: only these apps'
 complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -l time -d 'no effect: log files always have timestamps'
+complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -l force -d 'build a commit that was rolled back'
 complete -c brood -n '__fish_seen_subcommand_from deploy startOrReload' -a '(brood __complete apps 2>/dev/null)'
 complete -c brood -n __fish_use_subcommand -a apply -d 'bring the running apps in line with a configuration file'
 complete -c brood -n '__fish_seen_subcommand_from apply' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
