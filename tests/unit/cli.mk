@@ -1,7 +1,7 @@
 # Unit tests of src/brood: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 cli_checks = tests/unit/check_cli_usage tests/unit/check_cli_list tests/unit/check_cli_needs \
-	tests/unit/check_built \
+	tests/unit/check_built tests/unit/check_savedfile \
 	tests/unit/check_cli_recipe tests/unit/check_cli_verb tests/unit/check_findings \
 	tests/unit/check_import tests/unit/check_import_systemd tests/unit/check_import_text \
 	tests/unit/check_lasterror tests/unit/check_logfile tests/unit/check_naming \
@@ -10,6 +10,7 @@ cli_checks = tests/unit/check_cli_usage tests/unit/check_cli_list tests/unit/che
 # What is reckoned from, or read back, comes from the master's own parser.
 tests_unit_check_built_SOURCES = tests/unit/check_built.c tests/unit/seed.h
 tests_unit_check_built_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_savedfile_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_needs_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_recipe_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_usage_LDADD = $(CLI_LIBS) $(CHECK_LIBS)

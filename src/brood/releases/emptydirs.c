@@ -6,7 +6,7 @@
 #include <dirent.h>
 #include <string.h>
 
-#include "brood/releases/filekind.h"
+#include "brood/releases/namekind.h"
 #include "brood/releases/git.h"
 #include "brood/releases/shared.h"
 #include "brood/releases/store.h"
@@ -42,7 +42,7 @@ mirror_one(const struct store *s, unsigned release, const char *path)
 {
 	struct stat st;
 
-	if (is_always_scratch(path) || filekind_is_dependency(path))
+	if (is_always_scratch(path) || namekind_is_dependency(path))
 		return false;
 	if (lstat(shared_path(s, release, path).text, &st) == 0)
 		return S_ISDIR(st.st_mode);

@@ -132,6 +132,22 @@ has_file_at(const struct spot *s, const char *name, const struct stat *expected)
 	return stat_is_same_file(&now.st, expected);
 }
 
+/* Returns true if the exchange has taken out nothing but what the caller has seen. */
+static bool
+may_drop_displaced(const struct spot *to)
+{
+	const struct spot displaced = spot_open(to->directory, temporary_of(to).name);
+	struct stat reached;
+
+	if (!stat_is_same_file(&displaced.st, &to->st))
+		return false;
+	if (displaced.st.st_size == to->st.st_size && !stat_is_newer(&displaced.st, &to->st))
+		return true;
+	/* A write in place is not lost if the new link leads to that very file. */
+	return fstatat(to->directory, to->name, &reached, 0) == 0 &&
+	       stat_is_same_file(&reached, &displaced.st);
+}
+
 /* Moves the temporary file into place. */
 static int
 commit(const struct spot *to)
@@ -148,7 +164,7 @@ commit(const struct spot *to)
 	}
 	if (r < 0)
 		return r == -EEXIST || r == -ENOENT ? -EAGAIN : r;
-	if (!to->st.st_mode || has_file_at(to, t.name, &to->st))
+	if (!to->st.st_mode || may_drop_displaced(to))
 		return 0;
 	/* The app has just saved. If it has done so once more since, that save is the one to keep. */
 	if (rename_temporary(to, RENAME_EXCHANGE) == 0 && !has_file_at(to, t.name, &prepared.st))

@@ -6,7 +6,7 @@
 #include "brood/cli/cli.h"
 #include "brood/releases/built.h"
 #include "brood/releases/datacheck.h"
-#include "brood/releases/filekind.h"
+#include "brood/releases/namekind.h"
 #include "brood/releases/savedfile.h"
 #include "brood/releases/shared.h"
 #include "brood/releases/tree.h"
@@ -31,7 +31,7 @@ static void
 add_listed(const struct conf *conf, bool only_sources, struct words *out)
 {
 	for (size_t i = 0; conf && i < conf->releases.shared.len; i++)
-		if (!only_sources || filekind_is_source(conf->releases.shared.items[i]))
+		if (!only_sources || namekind_is_source(conf->releases.shared.items[i]))
 			words_add(out, conf->releases.shared.items[i]);
 }
 

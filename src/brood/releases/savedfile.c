@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "brood/releases/filekind.h"
+#include "brood/releases/namekind.h"
 #include "brood/releases/fileswap.h"
 #include "brood/releases/shared.h"
 #include "brood/releases/store.h"
@@ -20,7 +20,7 @@
 static bool
 is_listed(const struct conf_releases *conf, const char *path)
 {
-	return conf && shared_lists_file(conf, path) && !filekind_is_source(path);
+	return conf && shared_lists_file(conf, path) && !namekind_is_source(path);
 }
 
 /* Returns the release at which the link in `release` points, or 0. */

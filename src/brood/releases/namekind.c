@@ -1,7 +1,7 @@
 /*
- * filekind: the lists of names. README says which check uses each.
+ * namekind: the lists of names. README says which check uses each.
  */
-#include "brood/releases/filekind.h"
+#include "brood/releases/namekind.h"
 
 #include <fnmatch.h>
 #include <limits.h>
@@ -44,7 +44,7 @@ has_extension(const char *path, const char *const *extensions)
 }
 
 bool
-filekind_is_source(const char *path)
+namekind_is_source(const char *path)
 {
 	static const char *const extensions[] = {
 	    ".py", ".js", ".cjs", ".mjs", ".ts", ".cts", ".mts", ".php", ".rb", NULL};
@@ -53,7 +53,7 @@ filekind_is_source(const char *path)
 }
 
 bool
-filekind_is_debris(const char *path)
+namekind_is_debris(const char *path)
 {
 	static const char *const patterns[] = {"core", "report.[0-9]*.[0-9]*.[0-9]*.json",
 	    "hs_err_pid*.log", "*.hprof", "*.heapsnapshot", "*.heapprofile", "*.cpuprofile",
@@ -67,7 +67,7 @@ filekind_is_debris(const char *path)
 }
 
 bool
-filekind_is_litter(const char *path)
+namekind_is_litter(const char *path)
 {
 	static const char *const patterns[] = {"*.log", "*.log.*", "log", "logs", "*.out", "*.bak",
 	    "*.backup", "*.old", "*.orig", "*.save", "*.sw?", "*~", "*.tmp", "*.sql", "*.dump",
@@ -78,7 +78,7 @@ filekind_is_litter(const char *path)
 }
 
 bool
-filekind_is_dependency(const char *path)
+namekind_is_dependency(const char *path)
 {
 	static const char *const patterns[] = {
 	    "node_modules", "site-packages", "vendor", "target", "*venv", NULL};
@@ -87,10 +87,10 @@ filekind_is_dependency(const char *path)
 }
 
 bool
-filekind_is_output(const char *path)
+namekind_is_output(const char *path)
 {
 	static const char *const extensions[] = {
 	    ".map", ".css", ".html", ".pyc", ".class", ".o", NULL};
 
-	return filekind_is_source(path) || has_extension(path, extensions);
+	return namekind_is_source(path) || has_extension(path, extensions);
 }
