@@ -1041,6 +1041,38 @@ START_TEST(ecosystem_files_have_several_shapes)
 }
 END_TEST
 
+static void
+expect_deploy(const char *app, const char *post_deploy, const char *wanted)
+{
+	char text[512];
+
+	(void)snprintf(text, sizeof(text),
+	    "{apps: [{name: 'a', %s}], deploy: {staging: {}, "
+	    "production: {path: '/www/', 'post-deploy': '%s'}}}",
+	    app, post_deploy);
+	expect("pm2", text, NULL, wanted);
+}
+
+START_TEST(a_deploy_section_becomes_built_releases)
+{
+	static const char app[] = "script: 'server.js'";
+
+	expect_deploy(app, "npm ci", "![releases]\ndirectory = /srv/app\nnote deploy");
+	added[0] = (struct file){"/srv/app/.git", PATH_DIRECTORY, NULL};
+	added[1] = (struct file){"/srv/app/.env", PATH_TEXT, ""};
+	expect_deploy(app, "npm ci && npm run build && pm2 reload e.js --env production && pm2 save",
+	    "[releases]\nbuild = npm ci && npm run build\nshared = .env\n!directory = /srv/app\nnotes 1");
+	expect_deploy(app, "git pull; source a; (pm2 stop a || true) && b \"$C;\" && pm2 start e && curl x",
+	    "build = . a; b \"$C;\"\nnotes 2");
+	expect_deploy(app, "node_modules/.bin/pm2 startOrReload e.js", "[releases]\n!# post-deploy, without pm2 and git pull\nnotes 1");
+	expect_deploy(app, "if a; then pm2 reload e; fi", "[releases]\n!# post-deploy, without pm2 and git pull\nnotes 2");
+	expect_deploy("script: '/www/current/api/a.js', cwd: '/www/current/api'", "",
+	    "directory = api\ncommand = node --enable-source-maps ./a.js");
+	expect_deploy("script: 'a.js', cwd: '/srv/other'", "", "directory = /srv/other");
+	added[0] = added[1] = (struct file){0};
+}
+END_TEST
+
 START_TEST(what_is_no_ecosystem_file_is_refused)
 {
 	static const char *const bad[] = {"{}", "[]", "5", "'x'", "null", "{apps: []}",
@@ -1715,6 +1747,7 @@ add_formats(Suite *s)
 	    sizeof(pm2_fallbacks) / sizeof(pm2_fallbacks[0]));
 	LOOP(tc, secrets_stay_references, pm2_references);
 	tcase_add_test(tc, ecosystem_files_have_several_shapes);
+	tcase_add_test(tc, a_deploy_section_becomes_built_releases);
 	tcase_add_test(tc, what_is_no_ecosystem_file_is_refused);
 	LOOP(tc, each_line_of_a_procfile_is_an_app, procfiles);
 	tcase_add_test(tc, what_is_no_procfile_is_refused);

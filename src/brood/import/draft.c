@@ -20,7 +20,6 @@
 #include "lib/util/units.h"
 
 #define FILE_MAX       (1024 * 1024) /* what broodd reads */
-#define VALUE_MAX      60000 /* a line may have 64 KiB */
 #define ENV_MAX        4000 /* it takes 4096 */
 #define COMMENT_WIDTH  98
 #define COMMENT_MAX    1000
@@ -58,7 +57,8 @@ draft_init(struct draft *d, const char *format, const char *file)
 {
 	*d = (struct draft){.format = format, .file = file};
 	d->master = mem_calloc(1, sizeof(*d->master));
-	d->failed = !d->master;
+	d->releases = mem_calloc(1, sizeof(*d->releases));
+	d->failed = !d->master || !d->releases;
 }
 
 static void
@@ -96,6 +96,7 @@ draft_done(struct draft *d)
 		free_app(d->apps[i]);
 	mem_free(d->apps);
 	free_app(d->master);
+	free_app(d->releases);
 	for (size_t i = 0; i < d->notes_len; i++) {
 		mem_free(d->notes[i].file);
 		mem_free(d->notes[i].name);
@@ -248,7 +249,7 @@ is_plain(const struct str *value)
 {
 	const char *text = str_text(value), *end = text + value->len;
 
-	if (value->len == 0 || value->len > VALUE_MAX || strpbrk(text, "\t\r\n"))
+	if (value->len == 0 || value->len > DRAFT_VALUE_MAX || strpbrk(text, "\t\r\n"))
 		return false;
 	return blank_skip(text, end) == text && blank_trim(text, end) == end &&
 	       draft_is_text(text, value->len);
@@ -310,6 +311,19 @@ draft_key(
 	str_vaddf(&l->value, fmt, ap);
 	va_end(ap);
 	d->failed |= str_failed(&l->value);
+}
+
+void
+draft_drop_key(struct draft_app *app, const char *key)
+{
+	struct line *l = find_line(app->lines, app->lines_len, key);
+
+	if (!l)
+		return;
+	mem_free(l->from);
+	mem_free(l->key);
+	str_free(&l->value);
+	memmove(l, l + 1, (size_t)(app->lines + --app->lines_len - l) * sizeof(*l));
 }
 
 bool
@@ -380,10 +394,10 @@ set_words(struct draft *d, const struct about *at, const char *from, const char 
 		quote_add_word(&value, str_text(&word));
 	}
 	d->failed |= str_failed(&value) || str_failed(&word) || w->failed;
-	good = w->len > 0 && w->items[0][0] && value.len <= VALUE_MAX;
+	good = w->len > 0 && w->items[0][0] && value.len <= DRAFT_VALUE_MAX;
 	if (good)
 		draft_key(d, at->app, from, key, "%s", str_text(&value));
-	*ret_why = value.len > VALUE_MAX ? "too long for brood.conf" : "empty";
+	*ret_why = value.len > DRAFT_VALUE_MAX ? "too long for brood.conf" : "empty";
 	str_free(&value);
 	str_free(&word);
 	return good;
@@ -508,7 +522,7 @@ set_variable(
 	d->failed |= str_failed(&value);
 	if (d->failed)
 		goto out;
-	if (!is_env_name(name) || value.len > VALUE_MAX || at->app->env_len >= ENV_MAX) {
+	if (!is_env_name(name) || value.len > DRAFT_VALUE_MAX || at->app->env_len >= ENV_MAX) {
 		draft_note(d, at, "put it in an env_file, or in a script that starts the program",
 		    "the variable \"%.100s\" %s", name,
 		    is_env_name(name) ? "is too long, or there are too many variables"
@@ -982,6 +996,10 @@ draft_render(const struct draft *d, struct str *out)
 	if (d->master->lines_len > 0) {
 		str_add(out, "[master]\n");
 		add_lines(d->master->lines, d->master->lines_len, out);
+	}
+	if (d->has_releases) {
+		str_add(out, "\n[releases]\n");
+		add_lines(d->releases->lines, d->releases->lines_len, out);
 	}
 	for (size_t i = 0; i < d->apps_len; i++)
 		add_app(d, d->apps[i], out);

@@ -16,6 +16,7 @@
 #include "lib/util/words.h"
 
 #define DRAFT_APPS_MAX 500 /* two sections each, of 1024 that a file may have */
+#define DRAFT_VALUE_MAX 60000 /* a line may have 64 KiB */
 
 struct draft_app;
 
@@ -41,6 +42,8 @@ struct draft {
 	struct draft_app **apps;
 	size_t apps_len;
 	struct draft_app *master; /* keys of [master] */
+	struct draft_app *releases; /* keys of [releases] */
+	bool has_releases; /* that section is written, even without keys */
 	struct draft_note *notes;
 	size_t notes_len;
 	bool failed; /* no memory */
@@ -86,6 +89,7 @@ void draft_add_source(const struct draft_app *app, const char *key, struct str *
  * in the language of brood.conf. A key that is there already is replaced. */
 void draft_key(struct draft *d, struct draft_app *app, const char *from, const char *key,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+void draft_drop_key(struct draft_app *app, const char *key);
 bool draft_has_key(const struct draft_app *app, const char *key);
 /* Returns the value as it is written, or NULL. */
 const char *draft_get_key(const struct draft_app *app, const char *key);

@@ -13,6 +13,7 @@ src_brood_import_libimport_a_SOURCES = \
 	src/brood/import/literal.c \
 	src/brood/import/pm2.c \
 	src/brood/import/pm2.h \
+	src/brood/import/pm2_deploy.c \
 	src/brood/import/pm2_env.c \
 	src/brood/import/pm2_fallback.c \
 	src/brood/import/pm2_life.c \

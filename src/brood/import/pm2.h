@@ -41,6 +41,7 @@ struct pm2 {
 	struct broodkeys *brood_keys; /* of the whole file */
 	const json_t *app;
 	const json_t *deploy_env; /* of --env, or NULL */
+	const json_t *deploy; /* the environment of `deploy` that becomes [releases], or NULL */
 	struct about at;
 	char *directory;
 	struct str from; /* of the key at hand */
@@ -109,6 +110,14 @@ void pm2_add_environment(struct pm2 *p);
 void pm2_choose_environment(struct pm2 *p);
 /* Returns the value that the ecosystem file gives a variable in the end, or NULL. */
 const json_t *pm2_get_variable(const struct pm2 *p, const char *name);
+
+/* pm2_deploy.c */
+/* Returns the value for the member `deploy`. Notes why, if the file has a section that cannot be used. */
+const json_t *pm2_find_deploy(struct import *im, const json_t *root);
+/* Makes the app's directory and command lead into the release. Call it after they are written. */
+void pm2_make_paths_relative(struct pm2 *p);
+/* p has the members that are the same for all apps. */
+void pm2_add_releases(const struct pm2 *p);
 
 /* pm2_fallback.c */
 /* Writes the variable `key` as ${NAME:-value} if the file has `process.env.NAME || value` for it, and NAME was
