@@ -87,8 +87,11 @@ relink_live(const struct built *b, struct failure *f)
 
 	if (b->live != 0)
 		add_live_sources(b, &paths);
-	for (size_t i = 0; r == 0 && i < paths.len; i++)
-		r = link_unless_written(&b->store, paths.items[i], b->live, f);
+	for (size_t i = 0; r == 0 && i < paths.len; i++) {
+		/* An operator who may restart the apps need not be able to see their secrets. */
+		if (tree_has(b->store.clone, paths.items[i]))
+			r = link_unless_written(&b->store, paths.items[i], b->live, f);
+	}
 	words_free(&paths);
 	return r;
 }

@@ -136,7 +136,7 @@ add_submodule() {
 	deploy_version cedar
 }
 
-@test "a store on another disk gets copies of shared source files" {
+@test "a store on another disk gets copies of shared source files, and an old symbolic link prevents no restart" {
 	need_facility namespaces
 	echo settings.py > .gitignore
 	echo one > settings.py
@@ -151,7 +151,11 @@ add_submodule() {
 		brood reload
 		[ ! -L "$1/current/settings.py" ]
 		cmp settings.py "$1/current/settings.py"
-		brood deploy' sh "$STORE" 3>&-
+		brood deploy
+		ln -sf "$PWD/settings.py" "$1/current"
+		mount --bind -o ro "$1" "$1"
+		brood restart
+		umount -l "$1"' sh "$STORE" 3>&-
 }
 
 @test "a service starts in the clone unless it needs the build, and a release in use gets new links" {
