@@ -101,6 +101,26 @@ history_holds() {
 	current_is 1
 }
 
+@test "the next boot does not remember a release as served if a shutdown has dropped its deploy" {
+	printf '%s\n' '[app:job]' 'command = sh job' 'listen = none' 'ready = delay:1ms' 'min_uptime = 1ms' >> brood.conf
+	echo 'exec sleep 600' > job
+	commit_steps amber
+	brood deploy
+	# A rejected release makes the master save its releases as it exits.
+	version birch 'exit 1'
+	run -1 brood deploy
+	echo 'probation = 1h' >> brood.conf
+	commit_steps cedar
+	in_background cedar deploy
+	retry_until 20 runs cedar
+	retry_until 20 grep -qs probation "$T/cedar.out"
+	brood shutdown
+	exits_with cedar 1
+	brood start
+	brood status --json | json_holds ".needed_releases == [{release: \"$STORE/releases/1\"}]"
+	retry_until 20 releases_are "1 live, 3 refused"
+}
+
 @test "a rollback cancels a build or a trial, unless it has nowhere to go" {
 	commit_steps amber
 	brood deploy
