@@ -209,8 +209,11 @@ interrupt(int (*fn)(void), int at, void (*meddle)(void), int kill_after)
 	pid_t pid = fork();
 	bool is_alive = true;
 
-	if (pid == 0)
-		_exit(ptrace(PTRACE_TRACEME, 0, NULL, NULL) < 0 || raise(SIGSTOP) != 0 || fn() < 0);
+	if (pid == 0) {
+		if (ptrace(PTRACE_TRACEME, 0, NULL, NULL) == 0 && raise(SIGSTOP) == 0)
+			(void)fn();
+		_exit(EXIT_SUCCESS);
+	}
 	ck_assert_int_eq(waitpid(pid, NULL, WUNTRACED), pid);
 	for (int i = 0; is_alive && i < 2 * at + 1; i++)
 		is_alive = step(pid);
@@ -311,15 +314,17 @@ static const struct {
 
 START_TEST(a_save_at_any_system_call_wins)
 {
+	int at = 0;
+
 	if (_i % 2 == 1 && !mount_own_disks())
 		return;
 	run_trial();
-	for (int at = 0; interrupt(settle, at, races[_i / 2].meddle, races[_i / 2].kill_after);
-	    at++) {
+	for (; interrupt(settle, at, races[_i / 2].meddle, races[_i / 2].kill_after); at++) {
 		ck_assert_int_eq(settle(), 0);
 		ck_assert_msg(sees(NEW, "latest"), "before call %d", at);
 		run_trial();
 	}
+	ck_assert_int_gt(at, 50);
 }
 END_TEST
 
