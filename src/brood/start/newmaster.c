@@ -87,7 +87,8 @@ explain_stopped(const struct cli *cli, const char *instance)
 		app = target_only_app(t.instance.status);
 	is_stopped = strcmp(text_of(app, "state"), "resting") == 0;
 	if (is_stopped) {
-		cli_fail(cli, CLI_FAILED, "%s already exists, and is stopped", text_of(app, "name"));
+		cli_fail(
+		    cli, CLI_FAILED, "%s already exists, and is stopped", text_of(app, "name"));
 		cli_hint(cli,
 		    "`brood start %s` starts it with its saved settings; to replace those, use "
 		    "`brood deploy [OPTION...] -- COMMAND`",
@@ -106,7 +107,8 @@ explain_running(const struct cli *cli, const char *name, int fd)
 	if (explain_stopped(cli, name))
 		return CLI_FAILED;
 	if (pid > 0)
-		cli_fail(cli, CLI_FAILED, "an instance named %s is already running (pid %d)", name, pid);
+		cli_fail(
+		    cli, CLI_FAILED, "an instance named %s is already running (pid %d)", name, pid);
 	else
 		cli_fail(cli, CLI_FAILED, "an instance named %s is already running", name);
 	cli_hint(cli,

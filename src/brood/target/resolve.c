@@ -680,8 +680,7 @@ meet_need(const struct cli *cli, struct target *t, struct failure *f)
 	case NEED_MASTER_UNLESS_STOPPED:
 		look_up(cli, t, true);
 		mention_project(cli, t);
-		if (t->kind == RESOLVED_STOPPED ||
-		    (target_is_down(t) && !t->hidden.exit_code))
+		if (t->kind == RESOLVED_STOPPED || (target_is_down(t) && !t->hidden.exit_code))
 			break;
 		return target_connect(cli, t, f);
 	case NEED_MASTER:

@@ -74,7 +74,7 @@ class BuiltProject(Project):
         return (self.top / "notes/holding").exists()
 
     def find_lost_save(self, pids: list[int]) -> str | None:
-        """`pids` has the worker of `single`. Whatever it and its predecessors have saved must be in the live release."""
+        """`pids` has the worker of `single`. What it and its predecessors have saved must be in the live release."""
         self.savers = [*dict.fromkeys(self.savers + pids)][-5:]
         saved = {str(pid): until(lambda: read(self.top / f"notes/saved-{pid}").strip()) for pid in self.savers}
         tally = dict(map(str.split, read(self.store / "current/tally").splitlines()))

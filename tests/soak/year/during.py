@@ -30,7 +30,8 @@ class During(Faults):
             with project.hold_build(phase == "build"):
                 deploy = pool.submit(lambda: project.brood("deploy")[0])
                 if phase == "build":
-                    until(lambda: deploy.done() or project.is_build_held())
+                    is_held = project.is_build_held
+                    until(lambda: deploy.done() or is_held())
                     earlier = self.disturb_build(project, verb, app)
                 else:
                     until(lambda: deploy.done() or self.has_started(began, release), pause=0.05)
