@@ -30,6 +30,7 @@ struct bindcall_answer {
 	struct bind_address bound; /* the master gave the program this address; port 0 = none */
 	bool
 	    is_bind; /* the call is a bind() to a fixed port, or of a UNIX stream socket to a path */
+	bool needs_new_worker; /* an earlier call has got the wrong listener */
 	const char *address; /* the program listens, but has no lease: for EVENT_LISTENS */
 };
 

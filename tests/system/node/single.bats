@@ -220,6 +220,23 @@ ends_with() {
 	done
 }
 
+answers_at() {
+	[ "$(curl -s --max-time 20 "http://$1:$PORT/")" = "$1" ]
+}
+
+@test "a server that asks for the host of listen gets it, even if another one was first" {
+	write_diary "for (const host of ['127.0.0.2', '127.0.0.1']) require('http')
+		.createServer((request, response) => response.end(host)).listen($PORT, host)"
+	brood start -a web --single -l "127.0.0.1:$PORT" -- node diary.js
+	retry_until 60 answers_at 127.0.0.2
+	retry_until 20 ready_is 1
+	ctl reload web
+	for host in 127.0.0.{1,1,1,2}; do
+		answers_at "$host"
+	done
+	[ "$(app_field .starts)" = 3 ]
+}
+
 @test "listen = * is not narrowed to IPv4 for it" {
 	need_facility ipv6
 	write_diary "serve({port: $PORT, host: '0.0.0.0'})"
