@@ -26,6 +26,7 @@ struct story {
 	enum handover handover;
 	unsigned finishes_s; /* so long after it was told to, the old worker exits */
 	bool has_lock; /* a second copy exits with 1 */
+	bool locks_late; /* it does so only after its rollout, and with 0, as if its work were done */
 	bool is_broken; /* the new release always does */
 	bool has_outage; /* its worker crashes after a while, and the next start fails */
 	bool is_refused;
@@ -41,6 +42,7 @@ static const struct story stories[] = {
     {.finishes_s = 25, .is_broken = true, .is_refused = true},
     {.finishes_s = LONG_JOB_S, .is_broken = true, .is_refused = true},
     {.finishes_s = LONG_JOB_S, .has_outage = true},
+    {.finishes_s = 25, .has_lock = true, .locks_late = true},
     {STRICT, .finishes_s = 25},
     {WAS_STRICT, .finishes_s = 25},
     {ONE_OFF, .finishes_s = 25},
@@ -75,6 +77,8 @@ fill_job(struct sim *s, struct core_target *t, bool is_old)
 	c->handover = is_strict ? HANDOVER_AFTER : HANDOVER_INFER;
 	c->is_queue_worker = is->handover == QUEUE_WORKER;
 	c->restart = is->handover == ONE_OFF ? RESTART_NEVER : RESTART_ALWAYS;
+	if (is->locks_late)
+		c->restart = RESTART_ON_FAILURE;
 	c->autostart = c->listen_none = c->max_generations_unset = true;
 	c->ready = READY_NOTIFY;
 	c->drain = DRAIN_AUTO;
@@ -109,6 +113,13 @@ lonejobs_plan_life(struct sim *s, int i)
 	bool fails = is_locked_out || (r->is->is_broken && p->launch == r->new);
 
 	p->speaks = r->agrees;
+	if (is_locked_out && r->is->locks_late) {
+		struct event end = event_of(EVENT_EXITED, p->worker);
+
+		plan_ready(s, i, BOOT_US);
+		plan(s, 3 * SEC, &end, i);
+		return;
+	}
 	if ((fails && !r->fails_when_ready) || (r->is->has_outage && i == 2)) {
 		plan_crash(s, i, BOOT_US);
 		return;

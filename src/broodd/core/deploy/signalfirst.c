@@ -59,16 +59,24 @@ is_worth_waiting_for(const struct worker *old, const struct death *d)
 	return old->generation->conf->stop_timeout_ms <= LOCK_WAIT_MS;
 }
 
+/* A program without a port counts as ready after one idle second, and may not have tried its lock by then. */
+static bool
+was_starting(const struct death *d)
+{
+	if (!d->end.was_ready || d->ready_for_us < CORE_STEADY_MS * UINT64_C(1000))
+		return true;
+	return d->ready_for_us < d->generation->conf->proof_ms * 1000;
+}
+
 bool
 signalfirst_retries(struct slot *s, const struct death *d, bool is_own_fault)
 {
-	bool is_early = !d->end.was_ready || d->ready_for_us < d->generation->conf->proof_ms * 1000;
 	bool retries = false;
 
 	for (struct worker *old = s->leaving; old; old = old->next_leaving) {
 		if (!is_finishing(old) || old->drain.lock == OLD_LOCK_ABSENT)
 			continue;
-		if (!is_early) {
+		if (!was_starting(d)) {
 			/* A later failed start has another cause, such as an outage. */
 			old->drain.lock = OLD_LOCK_ABSENT;
 		} else if (is_own_fault && is_worth_waiting_for(old, d)) {
