@@ -1,5 +1,6 @@
 /*
- * buildenv: takes the values of the [env:] sections, apart from those that would mislead a build.
+ * buildenv: takes the values of the [env:] sections that bundlers compile into a site. Any other variable might
+ * point a test step at production's data or port, or make npm skip the build tools.
  */
 #include "brood/releases/buildenv.h"
 
@@ -24,17 +25,27 @@ is_disputed(const struct conf *conf, const struct conf_env *v)
 }
 
 static bool
+is_public(const char *name)
+{
+	static const char *const prefixes[] = {"PUBLIC_", "NEXT_PUBLIC_", "NUXT_PUBLIC_",
+	    "EXPO_PUBLIC_", "VITE_", "REACT_APP_", "VUE_APP_", "NG_APP_", "GATSBY_", NULL};
+
+	/* PUBLIC_DIR is a place on the server, and may hold uploads. */
+	if (word_ends(name, "_DIR"))
+		return false;
+	for (const char *const *prefix = prefixes; *prefix; prefix++)
+		if (word_begins(name, *prefix))
+			return true;
+	return false;
+}
+
+static bool
 is_for_build(const struct conf *conf, const struct conf_env *v)
 {
-	static const char *const run_time[] = {"NODE_ENV", "NODE_OPTIONS", "BUN_OPTIONS",
-	    "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "RUBYOPT", "PERL5OPT",
-	    "LD_PRELOAD", "LD_LIBRARY_PATH", "TMPDIR", NULL};
-
+	if (!is_public(v->name))
+		return false;
 	/* Bundlers read .env themselves, and rank it below .env.production. */
 	if (v->is_from_file)
-		return false;
-	/* NODE_ENV makes `npm ci` skip the build tools, and the others may name files that are not built yet. */
-	if (word_is(v->name, run_time))
 		return false;
 	/* A placeholder such as %(slot) belongs to one worker. */
 	if (strstr(v->value, "%("))
