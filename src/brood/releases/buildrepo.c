@@ -218,6 +218,26 @@ copy_head(const struct twin *t)
 	return r;
 }
 
+/* With ORIG_HEAD or HEAD@{1}, a build can ask what the last pull has changed. */
+static int
+copy_previous_heads(const struct twin *t)
+{
+	static const char *const paths[] = {"ORIG_HEAD", "FETCH_HEAD", "logs/HEAD", NULL};
+	struct str branch = {0}, log = {0};
+	int r =
+	    git_ask(str_text(&t->from), GIT_ARGS("symbolic-ref", "--quiet", "HEAD"), &branch, t->f);
+
+	for (const char *const *path = paths; r == 0 && *path; path++)
+		r = copy_if_present(t, &t->own, *path);
+	/* A bare @{1} reads the log of the branch. */
+	str_addf(&log, "logs/%s", str_text(&branch));
+	if (r == 0 && branch.len > 0)
+		r = copy_if_present(t, &t->common, str_text(&log));
+	str_free(&branch);
+	str_free(&log);
+	return r;
+}
+
 /* --- the work tree -------------------------------------------------------------------------- */
 
 static int
@@ -302,7 +322,8 @@ fill_repository(struct twin *t)
 	    find_git_directory(t, "--git-common-dir", &t->common) < 0)
 		return -1;
 	if (borrow_objects(t) < 0 || copy_configuration(t) < 0 || copy_refs(t) < 0 ||
-	    copy_head(t) < 0 || copy_index(t) < 0 || write_exclusions(t) < 0)
+	    copy_head(t) < 0 || copy_previous_heads(t) < 0 || copy_index(t) < 0 ||
+	    write_exclusions(t) < 0)
 		return -1;
 	return skip_shared(t);
 }
