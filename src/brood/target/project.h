@@ -36,6 +36,7 @@ struct project {
 	struct failure
 	    doubt; /* has an exit code if several masters may be meant, or a silent one */
 	bool has_several;
+	bool is_file_saved; /* no master runs it, and a saved instance has this very file */
 	struct project_neighbor neighbor; /* only if the project has no instance */
 	struct failure
 	    hidden; /* has an exit code if there may be a master that the user cannot see */
@@ -87,9 +88,13 @@ bool project_has_current_link(const char *file);
  * Returns 1 if there is one, 0 if there is none, or -1 with f. */
 int project_find_master(const struct cli *cli, struct target *t, struct failure *f);
 /* Fills name with the instance that t->file, whose content is conf, has to start as. Unless the user names one, that
- * is the project's running or saved instance. Returns 0, or -1 with f if it has several. */
+ * is the project's running instance. With release directories, a saved one counts too. Returns 0, or -1 with f if
+ * it has several. */
 int project_name(const struct cli *cli, const struct target *t, const struct conf *conf,
     char name[NAMING_SIZE], struct failure *f);
+/* Fills name with the name that the file gives its instance, whatever other instances the project has. */
+void project_name_by_file(
+    const struct cli *cli, const char *file, const struct conf *conf, char name[NAMING_SIZE]);
 /* Fills name with "brood", or with the name of the file's directory if another project has that one. */
 void project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE]);
 
