@@ -54,6 +54,17 @@ scripts_in() {
 	brood releases --json | json_holds '[.releases[].written[]] == []'
 }
 
+@test "the live release gives back what it has borrowed from a refused one, and keeps the rest" {
+	KEYS='release = test ! -e broken' project '[releases]' "$BUNDLE"
+	deploy_version amber
+	deploy_version birch
+	touch broken
+	version cedar
+	run -1 brood deploy
+	[ ! -e "$STORE/current/$(script_of 3)" ]
+	scripts_in 2 2
+}
+
 @test "no asset is lent through a link or with assets = none, and assets = DIR covers other layouts" {
 	echo dist > .gitignore
 	project '[releases]' "$BUNDLE"
@@ -95,7 +106,7 @@ scripts_in() {
 	echo KEY=new > .env
 	version birch "$start"
 	brood deploy --canary 1 --hold 1h --no-wait
-	retry_until 20 grep -rqx 'new 2' "$T"/started-*
+	retry_until 20 grep -rqx --include='started-*' 'new 2' "$T"
 	pid=$(brood pid web.1)
 	[ "$(< "$T/started-$pid")" = "old 2" ]
 	[ "$(xargs < "$T/migrated")" = "1 2" ]
@@ -169,7 +180,7 @@ restore_old_store() {
 		json_holds "[.releases[].written[]] == [] and .releases[2].commit == \"$(git rev-parse HEAD)\""
 	json_holds '.version == 1' "$STORE/releases.json"
 	brood start
-	runs birch
+	retry_until 20 runs birch
 	run -1 brood deploy
 	[[ $output == *"release 3, which was rolled back"* ]]
 
@@ -179,7 +190,7 @@ restore_old_store() {
 	scripts_in 4 1
 	scripts_in 2 2
 	brood rollback --to 1
-	runs amber
+	retry_until 20 runs amber
 	scripts_in 1 2
 	releases_are "1 live, 2 rolled_back, 3 rolled_back, 4 rolled_back"
 	brood releases --json | json_holds '[.releases[].written[]] == []'

@@ -21,19 +21,22 @@ add_submodule() {
 	mkdir 'up[1]'
 	touch 'up[1]/.keep'
 	git config brood.odd $'a "b"\\\nc'
-	KEYS=$'[env:web]\nSITE = 100%%\nOWN = file\nNODE_ENV = production\nSLOT = %(slot)'
+	KEYS=$'[env:web]\nVITE_SITE = 100%%\nVITE_OWN = file\nVITE_SLOT = %(slot)\nDATABASE = orders\nPUBLIC_DIR = up'
 	project '[releases]' 'shared = up[1]/' "build = . $T/build"
 	version amber
+	version birch
+	git update-ref ORIG_HEAD HEAD~
 	git tag -a -m first v1
 	git update-index --split-index
 	head=$(git rev-parse HEAD)
 	cat > "$T/build" <<- 'END'
+		[ "$(git rev-parse ORIG_HEAD HEAD@{1} @{1} | uniq)" = "$(git rev-parse HEAD~)" ] || exit
 		git diff-index --quiet HEAD && [ -z "$(git status --porcelain)" ] && git clean -dfq &&
 			git reset -q --hard && git config brood.odd > odd && git tag built &&
-			echo "$(git describe --dirty),$SITE,$OWN,$NODE_ENV,$SLOT" > seen
+			echo "$(git describe --dirty),$VITE_SITE,$VITE_OWN,$VITE_SLOT,$DATABASE,$PUBLIC_DIR" > seen
 	END
-	env -u NODE_ENV OWN=caller brood deploy
-	[ "$(cat "$STORE/current/seen")" = v1,100%,caller,, ]
+	env -u DATABASE VITE_OWN=caller brood deploy
+	[ "$(cat "$STORE/current/seen")" = v1,100%,caller,,, ]
 	git config brood.odd | cmp - "$STORE/current/odd"
 	[ "$(git tag)" = v1 ]
 
@@ -158,17 +161,18 @@ add_submodule() {
 		umount -l "$1"' sh "$STORE" 3>&-
 }
 
-@test "a service starts in the clone unless it needs the build, and a release in use gets new links" {
-	printf '%s\n' '#!/bin/sh' 'exec tail -f serve' > "$T/tool"
-	chmod +x "$T/tool"
+@test "a database starts in the clone unless it names a file of the release, and a release in use gets new links" {
+	printf '%s\n' '#!/bin/sh' 'exec sleep 600' > "$T/etcd"
+	chmod +x "$T/etcd"
+	touch state
 	KEYS=$(printf '[app:%s]\ncommand = %s\nredeploy = no\nlisten = none\nready = delay:1ms\n' \
-		plain 'tail -f serve' generated 'tail -f built.conf' tool "$T/tool")
-	project '[releases]' 'build = touch built.conf'
+		plain "$T/etcd . state" tracked "$T/etcd --config=serve" other 'sleep 600')
+	project '[releases]' 'shared = state'
 	deploy_version amber
 	[ "$(readlink "/proc/$(brood pid plain)/cwd")" = "$PWD" ]
-	[ "$(readlink "/proc/$(brood pid generated)/cwd")" = "$STORE/releases/1" ]
-	[ "$(readlink "/proc/$(brood pid tool)/cwd")" = "$STORE/releases/1" ]
-	project '[releases]' 'build = touch built.conf' 'shared = data/'
+	[ "$(readlink "/proc/$(brood pid tracked)/cwd")" = "$STORE/releases/1" ]
+	[ "$(readlink "/proc/$(brood pid other)/cwd")" = "$STORE/releases/1" ]
+	project '[releases]' 'shared = state data/'
 	deploy_version birch
 	[ "$STORE/releases/1/data" -ef data ]
 }
@@ -210,6 +214,10 @@ add_submodule() {
 	KEYS=$'[env:web]\nURL = sqlite:///../data?mode=rw' project '[releases]'
 	run -78 brood check
 	[[ $output == *"URL names ../data"*"absolute path $T/data"* ]]
+	KEYS='release = sh -c "cd web && ls ../data"' project '[releases]'
+	brood check
+	KEYS='release = sh -c "cd web && ls ../../data"' project '[releases]'
+	run -78 brood check
 	KEYS=$'[env:web]\nA = ../none\nB = lib/../data\nC = ..' project '[releases]'
 	brood deploy
 	ln -s "$STORE/current" "$T/live"

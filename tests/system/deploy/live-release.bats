@@ -79,6 +79,26 @@ history_holds() {
 	retry_until 20 releases_are "1 served, 3 live"
 }
 
+@test "a migration can restart, stop and start a service, which does not make a refused release live" {
+	printf '%s\n' '[app:cache]' 'command = sleep 600' 'redeploy = no' 'listen = none' 'ready = delay:1ms' \
+		'min_uptime = 1ms' >> brood.conf
+	commit_steps amber
+	brood deploy
+	cat > step <<- END
+		[ "\$1" = migration ] || exit 0
+		$(export -p | grep -E ' (BROOD_RUN_DIR|BROOD_STATE_DIR|XDG_[A-Z_]*|PATH)=' | sed 's/^declare -x/export/')
+		brood restart cache && brood stop cache && brood start cache && [ ! -e broken ]
+	END
+	deploy_version birch
+	touch broken
+	version cedar
+	run -1 brood deploy
+	[[ $output == *"release command: exit 1"* ]]
+	releases_are "1 served, 2 live, 3 refused"
+	runs birch
+	brood pid cache
+}
+
 @test "a shutdown during a trial leaves the accepted release live" {
 	echo 'stop_timeout = 1h' >> brood.conf
 	commit_steps amber
@@ -191,7 +211,7 @@ history_holds() {
 	brood status --json | json_holds '.last_deploy.outcome == "running"'
 }
 
-@test "a project keeps the name that -i gave it, and asks which one if it has two" {
+@test "a project keeps the name that -i gave it, unless it is stopped and runs in place" {
 	commit_steps amber
 	brood deploy -i production
 	run -73 brood start
@@ -207,14 +227,30 @@ history_holds() {
 	printf '%s\n' '[app:job]' 'command = badworker' 'workers = 1' "listen = 127.0.0.1:$PORT" \
 		'min_uptime = 1ms' > brood.conf
 	brood start -i blue
-	brood shutdown
-	brood start
-	brood status --json | json_holds '.name == "blue"'
+	run -73 brood start
 	brood shutdown
 	brood start -i green
 	brood shutdown -i green
-	run -64 brood start
-	[[ $output == *"choose one with -i NAME"* ]]
+	# In place, a second name starts no old code, and green may be a staging copy.
+	brood deploy
+	brood status -i brood
+}
+
+@test "run takes no instance's name, and a name that the releases overrule draws a warning" {
+	printf '%s\n' '[master]' 'name = blue' >> brood.conf
+	commit_steps amber
+	brood deploy
+	brood shutdown
+	sed -i 's/name = blue/name = green/' brood.conf
+	run -0 brood deploy
+	[[ $output == *'keeps the name "blue"'* ]]
+
+	mkdir "$T/plain"
+	cd "$T/plain"
+	printf '%s\n' '[app:job]' 'command = sleep 600' 'listen = none' 'ready = delay:1ms' 'min_uptime = 1ms' > brood.conf
+	brood start -i staging
+	spawn brood run
+	retry_until 20 brood pid -i brood job
 }
 
 @test "deploying several apps at once stays in the live release" {
