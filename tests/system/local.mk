@@ -17,6 +17,7 @@ short_system_tests = \
 	tests/system/deploy/live-release.bats \
 	tests/system/deploy/built-assets.bats \
 	tests/system/deploy/built-data.bats \
+	tests/system/deploy/built-source.bats \
 	tests/system/deploy/deploy-output.bats \
 	tests/system/deploy/summaries.bats \
 	tests/system/master/control.bats \

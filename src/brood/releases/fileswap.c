@@ -50,9 +50,8 @@ stat_is_newer(const struct stat *a, const struct stat *b)
 	return a->st_mtim.tv_nsec > b->st_mtim.tv_nsec;
 }
 
-/* Returns a descriptor of the regular file that the caller has seen, or a negative errno. */
-static int
-open_file(const struct spot *s)
+int
+spot_open_file(const struct spot *s)
 {
 	int fd = openat(
 	    s->directory, s->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
@@ -78,8 +77,8 @@ spot_has_same_bytes(const struct spot *a, const struct spot *b)
 		return false;
 	if (stat_is_same_file(&a->st, &b->st))
 		return true;
-	one = open_file(a);
-	other = open_file(b);
+	one = spot_open_file(a);
+	other = spot_open_file(b);
 	do {
 		n = one >= 0 && other >= 0 ? read(one, x, sizeof(x)) : -1;
 		is_same = n >= 0 && read(other, y, sizeof(y)) == n && memcmp(x, y, (size_t)n) == 0;
@@ -254,7 +253,7 @@ static int
 place_file(const struct spot *from, const struct spot *to, int (*copy)(int, const struct spot *))
 {
 	const struct temporary t = temporary_of(to);
-	int fd = to->directory < 0 ? to->directory : open_file(from), r;
+	int fd = to->directory < 0 ? to->directory : spot_open_file(from), r;
 
 	if (fd < 0)
 		return fd;

@@ -20,6 +20,8 @@ struct spot {
 /* Takes over `directory`, which may be a negative errno, and borrows path, whose last component is the name. */
 struct spot spot_open(int directory, const char *path);
 void spot_close(struct spot *s);
+/* Returns a descriptor for reading the regular file that the caller has seen, or a negative errno. */
+int spot_open_file(const struct spot *s);
 /* Returns true if both are regular files with the same bytes. */
 bool spot_has_same_bytes(const struct spot *a, const struct spot *b);
 

@@ -20,6 +20,8 @@ struct manifest {
 
 /* Appends the stored form of one file: "SIZE SECONDS NANOSECONDS PATH" and a NUL. */
 void manifest_add_record(struct str *out, const char *path, const struct stat *st);
+/* Appends a record that says that path is a hard link to this file. It has the inode as its size, and no time. */
+void manifest_add_link(struct str *out, const char *path, const struct stat *st);
 /* Returns the path in such a record. */
 const char *manifest_path_of(const char *record);
 /* Takes any bytes. A damaged record matches no file. Returns 0 or -ENOMEM; call manifest_done() in either case. */
@@ -28,6 +30,8 @@ void manifest_done(struct manifest *m);
 
 /* Returns true if the file is as the build left it, even if its time has been cut to whole seconds. */
 bool manifest_has(const struct manifest *m, const char *path, const struct stat *st);
+/* Returns true if manifest_add_link() has recorded this file, whatever it contains now. */
+bool manifest_has_link(const struct manifest *m, const char *path, const struct stat *st);
 /* Returns the length of the part of path that the user should share: the topmost directory in which the build left
  * nothing but files like .gitkeep, with its slash, or else all of it. */
 size_t manifest_measure_data(const struct manifest *m, const char *path);

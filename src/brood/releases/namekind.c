@@ -52,6 +52,29 @@ namekind_is_source(const char *path)
 	return has_extension(path, extensions);
 }
 
+static bool
+contains_any(const char *text, const char *const *words)
+{
+	for (; *words; words++)
+		if (strstr(text, *words))
+			return true;
+	return false;
+}
+
+bool
+namekind_uses_own_path(const char *path, const char *text)
+{
+	static const char *const names[] = {"__file__", "__FILE__", "__dir__", "__DIR__",
+	    "__dirname", "__filename", "require_relative", NULL};
+	static const char *const imports[] = {"require(", "require.", "import ", "import(",
+	    "import{", "import.meta", "from '", "from \"", NULL};
+
+	if (contains_any(text, names))
+		return true;
+	/* Node.js looks for every module from the real path, even for a package. */
+	return (word_ends(path, "js") || word_ends(path, "ts")) && contains_any(text, imports);
+}
+
 bool
 namekind_is_debris(const char *path)
 {

@@ -119,7 +119,7 @@ add_submodule() {
 }
 
 @test "a shared source file is in each release, and follows edits, even in a release from before it was shared" {
-	echo one > settings.py
+	echo 'one = __file__' > settings.py
 	project '[releases]'
 	deploy_version amber
 	git rm -q --cached settings.py
@@ -128,7 +128,7 @@ add_submodule() {
 	deploy_version birch
 	[ ! -L "$STORE/current/settings.py" ]
 	[ settings.py -ef "$STORE/current/settings.py" ]
-	echo two > settings.py
+	echo 'two = __file__' > settings.py
 	cp -p settings.py "$T/backup"
 	sed -i s/two/three/ settings.py
 	brood rollback
@@ -142,7 +142,7 @@ add_submodule() {
 @test "a store on another disk gets copies of shared source files, and an old symbolic link prevents no restart" {
 	need_facility namespaces
 	echo settings.py > .gitignore
-	echo one > settings.py
+	echo 'one = __file__' > settings.py
 	project '[releases]' 'shared = settings.py'
 	version amber
 	mkdir "$STORE"
@@ -150,7 +150,7 @@ add_submodule() {
 		mount -t tmpfs -o mode=755 tmpfs "$1"
 		trap "brood shutdown" EXIT
 		brood deploy
-		echo three > settings.py
+		echo "three = __file__" > settings.py
 		brood reload
 		[ ! -L "$1/current/settings.py" ]
 		cmp settings.py "$1/current/settings.py"
