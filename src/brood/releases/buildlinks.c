@@ -3,6 +3,7 @@
  */
 #include "brood/releases/buildlinks.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "brood/cli/cli.h"
@@ -36,6 +37,18 @@ buildlinks_note(const struct built *b, unsigned release, struct buildlinks *ret,
 		spot_close(&here);
 	}
 	return 0;
+}
+
+/* Tells `chown app config.js` from `chown -R app .`, which was not meant for the clone's secrets. */
+static bool
+is_named_by_build(const struct built *b, const char *path)
+{
+	const struct words *commands = &b->conf->releases.build;
+
+	for (size_t i = 0; i < commands->len; i++)
+		if (strstr(commands->items[i], path))
+			return true;
+	return false;
 }
 
 static void
@@ -77,7 +90,8 @@ void
 buildlinks_restore(const struct built *b, unsigned release, struct buildlinks *links)
 {
 	for (size_t i = 0; i < links->len; i++) {
-		restore_access(&links->items[i]);
+		if (!is_named_by_build(b, links->items[i].path))
+			restore_access(&links->items[i]);
 		restore_link(b, release, &links->items[i]);
 		fd_close(&links->items[i].fd);
 	}

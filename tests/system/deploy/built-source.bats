@@ -55,7 +55,7 @@ share_settings() {
 	[[ $output == *"would be left behind: settings.py"* ]]
 }
 
-@test "a build that changes every file leaves a shared source file as it was" {
+@test "a build that changes every file leaves a shared source file as it was, unless it names that file" {
 	share_settings 'build = chmod -R a+rX . && find . -name "*.py" -type f -exec sed -i s/BASE/X/ {} +'
 	chmod 600 settings.py
 	deploy_version amber
@@ -64,6 +64,9 @@ share_settings() {
 	project '[releases]' 'shared = settings.py' 'build = chmod -R a+rX . && false'
 	run -1 brood deploy
 	[ "$(stat -c %a settings.py)" = 600 ]
+	project '[releases]' 'shared = settings.py' 'build = chmod 640 settings.py'
+	deploy_version birch
+	[ "$(stat -c %a settings.py)" = 640 ]
 }
 
 @test "tagged caches and the leftovers of old builds block no deploy, but a late script does" {
