@@ -15,14 +15,17 @@
 #include "lib/conf/conf.h"
 
 bool
-relink_is_in_use(const struct built *b, unsigned release)
+relink_stays_in_use(const struct built *b, unsigned release)
 {
 	const json_t *apps = json_object_get(b->status, "apps");
 
-	for (size_t i = 0; i < json_array_size(apps); i++)
-		if (store_release_of(&b->store, text_of(json_array_get(apps, i), "release")) ==
-		    release)
+	for (size_t i = 0; i < json_array_size(apps); i++) {
+		const json_t *app = json_array_get(apps, i);
+
+		if (store_release_of(&b->store, text_of(app, "release")) == release &&
+		    conf_find_app(b->conf, text_of(app, "name")))
 			return true;
+	}
 	return false;
 }
 
@@ -118,7 +121,7 @@ relink_for_deploy(const struct built *b, struct failure *f)
 	const struct catalog *c = &b->store.catalog;
 
 	for (size_t i = 0; i < c->len; i++)
-		if (relink_is_in_use(b, c->entries[i].number))
+		if (c->entries[i].number == b->live || relink_stays_in_use(b, c->entries[i].number))
 			add_missing_links(b, c->entries[i].number);
 	return relink_live(b, f);
 }

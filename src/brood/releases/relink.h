@@ -9,8 +9,9 @@ struct built;
 struct failure;
 struct words;
 
-/* Returns true if the master has an app in the release, such as a service that no deploy moves. */
-bool relink_is_in_use(const struct built *b, unsigned release);
+/* Returns true if the master has an app in the release, and the clone's file still has that app. The file must have
+ * loaded. */
+bool relink_stays_in_use(const struct built *b, unsigned release);
 /* Returns true if a link of the live release leads through this one, which must then stay. */
 bool relink_needs_release(const struct built *b, unsigned release);
 /* Undoes relink_begin_switch(), and moves what was saved to the clone; see savedfile_settle(). A failure loses

@@ -177,6 +177,26 @@ add_submodule() {
 	[ "$STORE/releases/1/data" -ef data ]
 }
 
+@test "a service that has saved a file in an old release is not renamed onto the older copy" {
+	echo state > .gitignore
+	echo old > state
+	touch -d yesterday state
+	KEYS=$(printf '%s\n' '[app:redis]' 'command = sleep 600' 'redeploy = no' 'listen = none' 'ready = delay:1ms')
+	project '[releases]' 'shared = state'
+	deploy_version amber
+	deploy_version birch
+	echo new > "$T/saved"
+	mv "$T/saved" "$STORE/releases/1/state"
+	deploy_version cedar
+	sed -i s/app:redis/app:cache/ brood.conf
+	version dune
+	run -1 brood deploy
+	[[ $output == *"releases/1 were left behind: state"* ]]
+	cp "$STORE/releases/1/state" state
+	brood deploy
+	[ "$(cat "/proc/$(brood pid cache)/cwd/state")" = new ]
+}
+
 @test "the first release lacks no settings, uploads or empty directories, and later ones no ignored files" {
 	printf '%s\n' .env* 'dist/*' tmp keys '*.log' > .gitignore
 	mkdir -p dist/{old,uploads,spool} tmp/parts
