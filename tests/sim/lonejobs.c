@@ -24,7 +24,7 @@ enum handover { SIGNALS_FIRST, STRICT, WAS_STRICT, ONE_OFF, QUEUE_WORKER };
 
 struct story {
 	enum handover handover;
-	unsigned finishes_s; /* so long after it was told to, the old worker exits */
+	unsigned finishes_s; /* the old worker exits this long after it was told to */
 	bool has_lock; /* a second copy exits with 1 */
 	bool locks_late; /* it does so only after its rollout, and with 0, as if its work were done */
 	bool is_broken; /* the new release always does */

@@ -66,7 +66,7 @@ mount_own_disks(void)
 	return true;
 }
 
-/* Each write is a second later than the one before, and than any copy that a killed call has left. */
+/* Each write is a second later than the previous one, and than any copy that a killed call has left. */
 static void
 write_file(const char *path, const char *text)
 {

@@ -1,6 +1,6 @@
 /*
- * buildlinks: protects the clone's source files from a build. Commands such as `chmod -R` and `find -type f` pass over
- * a symbolic link, but not over a hard link.
+ * buildlinks: protects the clone's source files from a build. Commands such as `chmod -R` and `find -type f` skip
+ * a symbolic link, but not a hard link.
  */
 #ifndef BROOD_RELEASES_BUILDLINKS_H
 #define BROOD_RELEASES_BUILDLINKS_H

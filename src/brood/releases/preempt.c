@@ -95,7 +95,7 @@ preempt_rollout(struct built *b, struct failure *f)
 
 	if (!b->target->instance.client && target_connect(b->cli, b->target, f) < 0)
 		return f->exit_code;
-	/* A deploy that is only waiting for a reload goes on once that is canceled. */
+	/* A deploy that is only waiting for a reload continues once that is canceled. */
 	if (!b->is_trying && !store_has_flag(&b->store, STORE_FLAG_DEPLOY))
 		return cmd_rollback(b->cli, b->target);
 	store_raise_flag(&b->store, STORE_FLAG_ROLLBACK);

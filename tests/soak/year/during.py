@@ -15,8 +15,8 @@ from system import TITLES, until
 
 
 class During(Faults):
-    def do_during(self, phase: str, verb: str, kind: str, app: str = "") -> Right:
-        """`phase` is build or trial, and `verb` is restart, reload, rollback or shutdown."""
+    def do_during(self, phase: str, command: str, kind: str, app: str = "") -> Right:
+        """`phase` is build or trial, and `command` is restart, reload, rollback or shutdown."""
         project, began = self.project, time.time()
         assert isinstance(project, BuiltProject)
         if app and not self.state[app]:
@@ -32,16 +32,16 @@ class During(Faults):
                 if phase == "build":
                     is_held = project.is_build_held
                     until(lambda: deploy.done() or is_held())
-                    earlier = self.disturb_build(project, verb, app)
+                    earlier = self.disturb_build(project, command, app)
                 else:
                     until(lambda: deploy.done() or self.has_started(began, release), pause=0.05)
                     time.sleep(self.model.dice.uniform(0, self.model.dice.choice((0.3, 2, 6))))
-                    if right := self.disturb_trial(verb, app, deploy, old, new if kind == "good" else old):
+                    if right := self.disturb_trial(command, app, deploy, old, new if kind == "good" else old):
                         return right
                     earlier = None
             is_deployed = kind == "good" and not earlier
             if (code := deploy.result()) not in ((0,) if is_deployed else (1, 78)):
-                self.ledger.complain("exit", f"the deploy of a {kind} release exited {code} after a {verb}")
+                self.ledger.complain("exit", f"the deploy of a {kind} release exited {code} after a {command}")
         return new if is_deployed else earlier or old
 
     def allow_disk(self) -> Right:
@@ -54,10 +54,10 @@ class During(Faults):
         if (code := self.project.brood(*words)[0]) != wanted:
             self.ledger.complain("exit", f"`{' '.join(words)}` exited {code}, not {wanted}")
 
-    def replace_workers(self, verb: str, app: str) -> None:
-        if verb == "restart" and not app:
+    def replace_workers(self, command: str, app: str) -> None:
+        if command == "restart" and not app:
             self.step.touched.add("db")
-        self.expect_code(0, verb, *app.split())
+        self.expect_code(0, command, *app.split())
 
     def shut_down_and_start(self, meanwhile: Future[int] | None = None) -> None:
         self.step.touched |= {*TITLES, "db"}
@@ -70,12 +70,12 @@ class During(Faults):
         for window in windows:
             window.ended = time.time()
 
-    def disturb_build(self, project: BuiltProject, verb: str, app: str) -> Right | None:
-        """Returns what has to run if the command must cancel the build."""
-        if verb == "shutdown":
+    def disturb_build(self, project: BuiltProject, command: str, app: str) -> Right | None:
+        """Returns what has to run if `command` must cancel the build."""
+        if command == "shutdown":
             self.shut_down_and_start()
-        elif verb != "rollback":
-            self.replace_workers(verb, app)
+        elif command != "rollback":
+            self.replace_workers(command, app)
         elif previous := project.find_previous():
             project.expect(previous)
             right = self.allow_disk()
@@ -85,17 +85,17 @@ class During(Faults):
             self.expect_code(1, "rollback")
         return None
 
-    def disturb_trial(self, verb: str, app: str, deploy: Future[int], old: Right, deployed: Right) -> Right | None:
-        """Returns what has to run, or None if the command must not change the outcome of the deploy."""
-        if verb == "shutdown":
+    def disturb_trial(self, command: str, app: str, deploy: Future[int], old: Right, deployed: Right) -> Right | None:
+        """Returns what has to run, or None if `command` must not change the outcome of the deploy."""
+        if command == "shutdown":
             self.shut_down_and_start(deploy)
             if deploy.result() == 0:
                 return deployed
             self.step.either = [old, deployed]  # the shutdown may have come between the verdict and the answer
             return {name: old[name] | deployed[name] for name in APPS}
-        if verb == "rollback":  # it cancels the deploy, undoes it, or finds that it has failed
+        if command == "rollback":  # it cancels the deploy, undoes it, or finds that it has failed
             if (code := self.project.brood("rollback")[0]) and (code, deployed) != (1, old):
                 self.ledger.complain("exit", f"the rollback of a good deploy exited {code}")
             return old
-        self.replace_workers(verb, app)
+        self.replace_workers(command, app)
         return None

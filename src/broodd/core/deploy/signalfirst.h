@@ -25,7 +25,7 @@ struct worker;
 
 /* Records that the worker has been signaled, or has agreed to drain. Only the first call counts. */
 void signalfirst_on_told(struct worker *w);
-/* Returns true if the leaving worker has had its time, so that its successor may start beside it. */
+/* Returns true if the old worker has had its time, so that its successor may start beside it. */
 bool signalfirst_may_overlap(const struct worker *old);
 /* Logs each old worker beside which the slot is about to start one, after it has waited for them. */
 void signalfirst_report_overlap(struct slot *s);
