@@ -26,7 +26,7 @@ struct story {
 	enum handover handover;
 	unsigned finishes_s; /* the old worker exits this long after it was told to */
 	bool has_lock; /* a second copy exits with 1 */
-	bool locks_late; /* it does so only after its rollout, and with 0, as if its work were done */
+	bool locks_late; /* it does so only after its rollout, and with 0, as if it had finished */
 	bool is_broken; /* the new release always does */
 	bool has_outage; /* its worker crashes after a while, and the next start fails */
 	bool is_refused;

@@ -8,10 +8,9 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 
-#define RESTART_US (UINT64_C(1000) * 1000) /* for a script to start its server again */
-#define REOPEN_US  (UINT64_C(5000) * 1000) /* from closing a startup page to the real server */
-#define PURPOSE_US \
-	(UINT64_C(5000) * 1000) /* a port that was open this long has served */
+#define RESTART_US     (UINT64_C(1000) * 1000) /* for a script to start its server again */
+#define REOPEN_US      (UINT64_C(5000) * 1000) /* from closing a startup page to the real server */
+#define PURPOSE_US     (UINT64_C(5000) * 1000) /* a port that was open this long has served */
 #define EPHEMERAL_PORT 32768 /* the lowest port that Linux picks by default */
 
 const char *
