@@ -68,7 +68,7 @@ is_php_server(const struct conf_app *app)
 	if (classify_command(app->argv, &class) == 0 && class.server) {
 		return word_begins(class.server->name, "php-fpm");
 	}
-	/* It is often an argument of spawn-fcgi. */
+	/* PHP is often an argument of spawn-fcgi. */
 	for (char *const *word = app->argv; *word; word++) {
 		if (word_begins(path_base(*word), "php-cgi")) {
 			return true;
