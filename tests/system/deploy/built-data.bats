@@ -9,6 +9,14 @@ count_stops() {
 	KEYS="${KEYS:-}"$'\nhandover = after\nstop_command = sh count'
 }
 
+# An app that is ready after a delay may not have entered its directory yet.
+directory_of() {
+	local pid
+
+	pid=$(brood pid "$1")
+	retry_until 20 child_is_under_way "$pid" && readlink "/proc/$pid/cwd"
+}
+
 add_submodule() {
 	git init -q "$T/$1"
 	(cd "$T/$1" && version library)
@@ -169,9 +177,9 @@ add_submodule() {
 		plain "$T/etcd . state" tracked "$T/etcd --config=serve" other 'sleep 600')
 	project '[releases]' 'shared = state'
 	deploy_version amber
-	[ "$(readlink "/proc/$(brood pid plain)/cwd")" = "$PWD" ]
-	[ "$(readlink "/proc/$(brood pid tracked)/cwd")" = "$STORE/releases/1" ]
-	[ "$(readlink "/proc/$(brood pid other)/cwd")" = "$STORE/releases/1" ]
+	[ "$(directory_of plain)" = "$PWD" ]
+	[ "$(directory_of tracked)" = "$STORE/releases/1" ]
+	[ "$(directory_of other)" = "$STORE/releases/1" ]
 	project '[releases]' 'shared = state data/'
 	deploy_version birch
 	[ "$STORE/releases/1/data" -ef data ]
@@ -194,7 +202,7 @@ add_submodule() {
 	[[ $output == *"releases/1 were left behind: state"* ]]
 	cp "$STORE/releases/1/state" state
 	brood deploy
-	[ "$(cat "/proc/$(brood pid cache)/cwd/state")" = new ]
+	[ "$(cat "$(directory_of cache)/state")" = new ]
 }
 
 @test "the first release lacks no settings, uploads or empty directories, and later ones no ignored files" {
